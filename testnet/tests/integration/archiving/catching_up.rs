@@ -131,6 +131,21 @@ async fn a_listing_that_continues_behind_its_known_videos_starts_again() {
 }
 
 #[tokio::test]
+async fn a_source_whose_first_listing_has_failed_is_read_again_after_a_day() {
+    let fixture = fixture().await.unwrap();
+    let (mut node, _dir) = start_with_approvals(&fixture).await;
+    clock::restart_with_own_clock(&mut node).await.unwrap();
+    fixture.set_error("t_3", Some("removed"));
+    let id = request_in_group(&node, &format!("{}/fixtube/user/t_3", fixture.site())).await;
+    node.settled(&id, &["gone", "failed", "refused"]).await.unwrap();
+    node.stop().await.unwrap();
+    fixture.set_error("t_3", None);
+    clock::set(node.data(), 25 * 3_600).unwrap();
+    node.restart().await.unwrap();
+    until_listed(&node, &id, 3).await;
+}
+
+#[tokio::test]
 async fn a_retry_covers_every_failed_video_although_the_list_fails() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = start(&fixture).await;

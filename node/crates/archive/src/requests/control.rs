@@ -7,6 +7,7 @@ use horahora_ledger::apply::{
     requests::{FULL_PASS, MAX_INTERVAL_MS, is_local, list_job, options_of, put},
 };
 use horahora_protocol::{Timestamp, request::RequestStatus};
+use horahora_sources::of_link;
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{Code, JOBS, JobRow, REQUESTS, RequestRow, State},
@@ -75,16 +76,16 @@ async fn start_due(
     checks.retry_new_videos(all, now).await
 }
 
-/// Whether a subscription to new uploads has never been read, and its last attempt ended a day ago. Its source may have been empty
-/// or private then.
+/// Whether a source that has never been read is due for another attempt. It may have been empty or private. The delay is the age
+/// of the request, so it doubles.
 fn awaits_first_listing(store: &Store, row: &RequestRow, now: Timestamp) -> Result<bool, StoreError> {
-    let options = options_of(row);
-    if row.next_at.0 > 0 || row.stand != RequestStatus::Active || !options.follow || options.since.is_none() {
+    let is_unread = row.next_at.0 == 0 && row.stand == RequestStatus::Active && options_of(row).follow;
+    if !is_unread || (row.count > 0 && !row.is_list()) || is_local(&row.url) || of_link(&row.url).is_some() {
         return Ok(false);
     }
     let job: Option<JobRow> = store.get(&JOBS, list_job(row).key.text().as_bytes())?;
-    Ok(job.is_some_and(|job| {
-        job.state.ended() && job.state != State::Done && now.ms_since(job.updated) >= DAY_MS
+    Ok(job.filter(|job| job.state.ended() && job.state != State::Done).is_some_and(|job| {
+        now.ms_since(job.updated) >= job.updated.ms_since(row.at).clamp(DAY_MS, MAX_INTERVAL_MS)
     }))
 }
 
