@@ -9,6 +9,7 @@ use horahora_api::types::{
     subscriptions::{Subscription, SubscriptionInGroup},
 };
 use horahora_ledger::catalogue::source_names::source_key;
+use horahora_system::secrets;
 use horahora_web_services::{
     format::{ago, size},
     services::completeness::Completeness,
@@ -85,7 +86,9 @@ fn find<'a>(all: &'a [Typed<Subscription>], wanted: &str) -> Result<&'a Typed<Su
         subscription.id == wanted
             || [subscription.request.as_deref(), subscription.creator.as_deref()].contains(&Some(wanted))
             || subscription.creator.as_ref() == Some(&key)
-            || subscription.url.as_deref().is_some_and(|url| source_key(url) == key)
+            || subscription.url.as_deref().is_some_and(|url| {
+                [source_key(wanted), source_key(&secrets::hide(wanted))].contains(&source_key(url))
+            })
             || name(subscription).to_lowercase() == wanted.to_lowercase()
     };
     let found: Vec<_> = all.iter().filter(is_wanted).collect();

@@ -162,6 +162,12 @@ async fn naming_the_group_of_a_secret_feed_keeps_its_start_and_is_shown() {
     node.settled(id.as_str().unwrap(), &["done"]).await.unwrap();
     let subscriptions = node.get_as_admin("/api/v1/subscriptions").await.unwrap();
     assert_eq!(subscriptions["items"][0]["groups"][0]["group"], GROUP, "{subscriptions}");
+
+    let again = node.cli_json(&["follow", &feed, "--all"]).await.unwrap();
+    assert!(again["notice"].as_str().unwrap().contains("stay in the household"), "{again}");
+    let subscriptions = node.get_as_admin("/api/v1/subscriptions").await.unwrap();
+    assert_eq!(subscriptions["items"][0]["groups"][0]["visibility"], "private", "{subscriptions}");
+    node.cli_json(&["unfollow", &feed]).await.unwrap();
 }
 
 #[tokio::test]

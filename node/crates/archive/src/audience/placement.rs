@@ -169,13 +169,15 @@ impl Audience {
         batch.put(&CHOICES, &key(request), &Row { chosen, default });
     }
 
-    /// Stores the placement of a repeated request. A default replaces no named group.
+    /// Stores the placement of a repeated request. A default replaces no named audience, except that it takes a secret link out
+    /// of its group: the response promises the household for such a link.
     pub(crate) fn remember_again(
         &self,
         request: &RequestRow,
         placement: Placement,
     ) -> Result<(), StoreError> {
-        if placement.chosen.is_none() && self.placement_of(request)?.chosen.is_some() {
+        let stays = |chosen: GroupId| chosen == self.local() || !has_secret(&request.url);
+        if placement.chosen.is_none() && self.placement_of(request)?.chosen.is_some_and(stays) {
             return Ok(());
         }
         let mut batch = Batch::default();

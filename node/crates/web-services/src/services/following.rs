@@ -105,9 +105,9 @@ impl Following {
         }
         let in_group = |request: &RequestRow| group.id().is_none() || request.group == group.id();
         let known = self.subscriptions.of_link(subscriber.viewer, &standard)?;
-        // The request for a secret link is in no group, so it is reused for any.
+        // The request for a secret link is in no group, so it is reused for any, and gets the audience of this action.
         let is_reused = has_secret(&standard) && !known.is_empty();
-        if let Some(request) = known.into_iter().find(in_group) {
+        if let Some(request) = known.into_iter().find(in_group).filter(|_| !is_reused) {
             if let RequestGroup::Named(group) = group {
                 self.requests.name_group(&request, group).await?;
             }
@@ -115,7 +115,7 @@ impl Following {
             return Ok(request.id);
         }
         // A date cannot tell which entries of a playlist are new, because people also add old videos.
-        if !existing && is_arranged(link) {
+        if !existing && !is_reused && is_arranged(link) {
             let text = || tr("follow-whole-playlist");
             return Err(ApiError::bad("unsupported-source", text()).with_text(text()));
         }
