@@ -22,7 +22,7 @@ use instant_acme::{
     Account, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient, Identifier,
     Key, KeyAuthorization, NewOrder, Order, OrderStatus, RetryPolicy,
 };
-use rcgen::{CertificateParams, CustomExtension, DistinguishedName, KeyPair};
+use rcgen::{CertificateParams, CustomExtension, DistinguishedName, KeyPair, PKCS_ECDSA_P256_SHA256};
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::{
     crypto::aws_lc_rs::default_provider,
@@ -169,8 +169,13 @@ fn failed_validation(error: Error) -> Problem {
     }
 }
 
+/// `instant_acme` takes only P-256 for an account, and every client accepts it in a certificate.
+pub(super) fn new_key() -> Result<KeyPair> {
+    Ok(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)
+}
+
 fn proof(host: &str, token: &str, authorization: &KeyAuthorization) -> Result<Proof> {
-    let key = KeyPair::generate()?;
+    let key = new_key()?;
     let mut params = CertificateParams::new([host.to_owned()])?;
     params.custom_extensions = vec![CustomExtension::new_acme_identifier(authorization.digest().as_ref())];
     let chain = vec![params.self_signed(&key)?.der().clone()];
@@ -189,7 +194,7 @@ async fn finish(host: &str, order: &mut Order) -> Result<Issued> {
 
 /// A certificate signing request in DER format, and its new key in PEM format.
 fn signing_request(host: &str) -> Result<(Vec<u8>, String)> {
-    let key = KeyPair::generate()?;
+    let key = new_key()?;
     let mut params = CertificateParams::new([host.to_owned()])?;
     params.distinguished_name = DistinguishedName::new();
     let request = params.serialize_request(&key)?;

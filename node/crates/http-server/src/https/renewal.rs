@@ -226,7 +226,7 @@ impl Renewal {
 
     async fn attempt(&mut self, retry_after_s: Arc<AtomicU64>) -> Result<Certificate, Problem> {
         if self.saved.account_key.is_empty() {
-            self.saved.account_key = rcgen::KeyPair::generate().map_err(acme::problem)?.serialize_pem();
+            self.saved.account_key = acme::new_key().map_err(acme::problem)?.serialize_pem();
         }
         self.save()?;
         let account = self.authority.log_in(&self.saved.account_key, retry_after_s).await;
