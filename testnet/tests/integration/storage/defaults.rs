@@ -20,7 +20,7 @@ use tokio::process::Command;
 use self::interfaces::{Interface, User};
 use crate::support::{
     client::Browser,
-    groups::{GROUP, form_group, request_in_group},
+    groups::{GROUP, request_in_group},
     html::ReadHtml,
     repository::root,
 };
@@ -45,13 +45,23 @@ async fn an_upgraded_node_shares_the_same_through_each_interface() {
 
 #[tokio::test]
 async fn a_personal_video_that_another_member_downloaded_is_taken_back_by_both() {
+    for kind in ["--private", "--public"] {
+        take_back_by_both(kind).await;
+    }
+}
+
+async fn take_back_by_both(kind: &str) {
     const VIDEO: &str = "fixtube:fxunlisted";
     let fixture = fixture().await.unwrap();
     let new_node = || Node::at_with(&fixture, &[PRODUCT_DEFAULTS]);
     let (requester, downloader) = tokio::join!(new_node(), new_node());
     let mut nodes = [requester.unwrap(), downloader.unwrap()];
-    form_group(&nodes).await;
+    nodes[0].cli_json(&["group", "create", GROUP, kind]).await.unwrap();
+    let ticket = nodes[0].cli_json(&["invite"]).await.unwrap()["ticket"].take();
+    nodes[1].cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
     let watch = |id: &str| format!("{}/fixtube/watch/{id}", fixture.site());
+    // The first video of the household creates its group, in which a copy could be announced.
+    nodes[0].cli_json(&["archive", &watch("fxt3"), "--household", "--wait"]).await.unwrap();
     nodes[0].cli_json(&["pause", "2"]).await.unwrap();
     for id in ["fxunlisted", "fxt1"] {
         let request = request_in_group(&nodes[0], &watch(id)).await;

@@ -135,7 +135,7 @@ impl CaptureJob {
                 self.peer_copier.use_chosen_copy(video, job, node, manifest).await
             }
             RecoverySource::Member { node, manifest } => {
-                self.peer_copier.copy_from_peer(video, job, node, manifest, Trust::Trusted).await
+                self.peer_copier.copy_from_peer(video, job, node, manifest, Trust::Own).await
             }
             RecoverySource::OriginalSite => self.archiver.capture(video, job).await,
             RecoverySource::WebArchives => {

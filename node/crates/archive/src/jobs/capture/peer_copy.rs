@@ -41,6 +41,8 @@ pub(super) enum Trust {
     VerifiedOnly,
     /// The copy is taken as it is.
     Trusted,
+    /// The same for this node's own video. It stays when the other node takes its capture back.
+    Own,
     /// The copy is marked as unverified.
     Stranger,
 }
@@ -257,7 +259,7 @@ impl PeerCopier {
         theirs.blobs().iter().try_for_each(|blob| journal.note(&blob.cid)).map_err(local_io)?;
         let transfer = Transfer { cid, manifest: &theirs, source, is_new: true, job: &text };
         self.copier.copy(transfer, || Ok(true)).await?;
-        if !announce_copy(&self.deps, job, capture, (cid, &theirs)).await? {
+        if trust != Trust::Own && !announce_copy(&self.deps, job, capture, (cid, &theirs)).await? {
             return Ok(());
         }
         // A clip that becomes a separate video comes from a capture of this node.
