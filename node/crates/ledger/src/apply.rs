@@ -21,7 +21,7 @@ use super::{
     catalogue::{Captures, Catalogue, Transaction, creators::describe, site_states, tags},
     counting,
     events::Event,
-    group_measures,
+    failures, group_measures,
     group_mirrors::takeover,
     group_viewers,
     groups::View,
@@ -140,6 +140,7 @@ impl Catalogue {
             (Body::Tags(body), _) => tags::apply(self, (entry.at, entry.node), Some(entry.group), body, tx)?,
             (Body::AdultMark(mark), Some(role)) => adult_marks::apply(store, entry, role, mark, tx)?,
             (Body::Ratings(body), _) => ratings::apply(store, entry, body, tx)?,
+            (Body::Failure(failure), _) if entry.node != self.me => failures::apply(failure, tx),
             (Body::Viewers(body), Some(role)) => {
                 group_viewers::apply(store, view, (entry.at, role), body.allowed, tx)?
             }

@@ -15,6 +15,7 @@ mod counting;
 pub mod departures;
 pub mod encrypted_copies;
 pub mod events;
+pub mod failures;
 pub mod feeds;
 pub mod group_measures;
 pub mod group_mirrors;

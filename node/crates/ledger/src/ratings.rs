@@ -99,14 +99,15 @@ pub(crate) fn undo(
     Ok(())
 }
 
-/// Applies the ratings and the counts of lists that an earlier version has stored without knowing their kinds. The next start
-/// repeats an interrupted call.
+/// Applies the ratings, counts of lists and failures that an earlier version has only stored. The next start repeats an
+/// interrupted call.
 pub(crate) fn apply_stored(catalogue: &Catalogue) -> Result<(), StoreError> {
     let store = &catalogue.store.derived();
     if store.get(&READ, READ_KEY)?.is_some() {
         return Ok(());
     }
-    let is_new_kind = |entry: &Entry| [Ratings::KIND, ListCount::KIND].contains(&entry.kind.as_str());
+    let is_new_kind =
+        |entry: &Entry| [Ratings::KIND, ListCount::KIND, "failure"].contains(&entry.kind.as_str());
     let mut tx = Transaction::begin(store);
     for view in catalogue.groups().all() {
         for stored in stored_entries::read(store, view.id.to_bytes(), None, &is_new_kind) {

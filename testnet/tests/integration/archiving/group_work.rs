@@ -55,9 +55,14 @@ async fn a_member_without_space_names_a_blocked_video_and_tries_it_once_it_has_s
     full.cli_json(&["group", "budget", "--set", "0"]).await.unwrap();
     fixture.set_error("fxt1", Some("geo"));
     let request = request_in_group(roomy, &format!("{}/fixtube/user/t_2", fixture.site())).await;
+    let blocked = json!({ "archived": 1, "missing": 1, "waiting": 0 });
     for node in &nodes {
-        until_numbers(node, &request, json!({ "archived": 1, "missing": 1, "waiting": 0 })).await;
+        until_numbers(node, &request, blocked.clone()).await;
     }
+    let newcomer = Node::at(&fixture).await.unwrap();
+    let ticket = roomy.cli_json(&["invite", "--group", GROUP]).await.unwrap()["ticket"].take();
+    newcomer.cli_json(&["join", ticket.as_str().unwrap(), "--budget", "0"]).await.unwrap();
+    until_numbers(&newcomer, &request, blocked).await;
     fixture.set_error("fxt1", None);
     full.cli_json(&["group", "budget", "--set", "1GB"]).await.unwrap();
     until_numbers(roomy, &request, json!({ "archived": 2, "missing": 0 })).await;

@@ -153,6 +153,7 @@ impl Coordinator {
         // A free worker would take the first job that is read, instead of the most urgent one.
         self.machines.withhold_workers(clock::steady());
         let mut admission = Admission::new(&self.deps.jobs);
+        names.extend(self.failed_elsewhere.take_new());
         for group in self.machines.group_ids() {
             names.extend(self.failed_elsewhere.follow_space(group, &mut admission)?);
         }

@@ -1,6 +1,6 @@
 //! Exchanges facts about jobs with the feeds: reads what other members report, and publishes what happened on this node.
 
-use horahora_ledger::{apply::requests::job_key, feeds::AppliedEntry};
+use horahora_ledger::{apply::requests::job_key, failures, feeds::AppliedEntry};
 use horahora_net::claims::Ended;
 use horahora_protocol::{
     NodeId, Timestamp,
@@ -16,7 +16,7 @@ use horahora_storage::{
 use horahora_system::clock;
 use tokio::sync::broadcast;
 
-use super::{Deps, check, failed_elsewhere, on_steady_clock, outputs::Machines};
+use super::{Deps, check, on_steady_clock, outputs::Machines};
 
 /// Handles a job of this node that ended without a result, and reports the reason to the group.
 pub(super) async fn end_own_job(
@@ -135,7 +135,7 @@ pub(super) async fn apply_entry(
     match &*body {
         Body::Capture(capture) => {
             let text = JobKey::Capture { video: capture.video.clone() }.text();
-            failed_elsewhere::forget(&deps.catalogue.store, &text)?;
+            failures::forget(&deps.catalogue.store, &text)?;
             let rungs = claims.renditions_of(&capture.capture).into_iter();
             let made = rungs.filter(|(rung, _)| !capture.missing.contains(rung)).map(|(_, job)| job);
             for job in claims.number(&text).into_iter().chain(made) {
@@ -165,8 +165,6 @@ pub(super) async fn apply_entry(
             machines.saved.forget_if_over(&group, claims, job)?;
         }
         Body::Failure(failure) if node != me => {
-            // The entry can arrive before the listing that names its video.
-            failed_elsewhere::note(&deps.catalogue.store, failure)?;
             let Some(job) = claims.number(&failure.job) else { return Ok(false) };
             let verdict = match failure.outcome {
                 Outcome::Later => Verdict::Until(Timestamp::default()),

@@ -5,57 +5,38 @@
 
 use std::collections::BTreeMap;
 
-use horahora_protocol::{entry, group::GroupId, step_limit::StepLimit};
+use horahora_ledger::failures::{self, FAILURES, PREFIX, Row};
+use horahora_protocol::{group::GroupId, step_limit::StepLimit};
 use horahora_storage::{
-    db::{Store, StoreError, Table},
-    tables::{Code, Failure, JobKey, JobRow, Reaction, State},
+    db::{Changes, Store, StoreError},
+    tables::{Failure, JobKey, JobRow, Reaction, State},
 };
-use serde::{Deserialize, Serialize};
 
 use super::admission::Admission;
 use crate::jobs::{Jobs, Purpose};
 
-/// The latest failure of another member, under [`PREFIX`] and the name of its job.
-const FAILURES: Table<Row> = Table::named("meta");
-const PREFIX: &[u8] = b"local/failed_elsewhere/";
 const PAGE: StepLimit = StepLimit::new("failures of other members", 1_000, 1..=3);
 const NOTE: &str = "Another member has reported this. This node tries it too when it has disk space.";
-
-#[derive(Debug, Serialize, Deserialize)]
-struct Row {
-    job: String,
-    code: Code,
-    reason: String,
-}
-
-/// Stores a failure of another member, if it ends that member's attempts and concerns the video.
-pub(super) fn note(store: &Store, failure: &entry::Failure) -> Result<(), StoreError> {
-    let code = serde_json::from_value::<Code>(failure.code.clone().into()).ok();
-    let is_final = failure.outcome != entry::Outcome::Later && failure.job.starts_with("capture/");
-    let Some(code) = code.filter(|code| is_final && (code.is_withheld() || *code == Code::ExtractorBroken))
-    else {
-        return Ok(());
-    };
-    let row = Row { job: failure.job.clone(), code, reason: failure.reason.clone() };
-    store.derived().put(&FAILURES, &key(&failure.job), &row)
-}
-
-/// Forgets the failure of a job that a member has done.
-pub(super) fn forget(store: &Store, job: &str) -> Result<(), StoreError> {
-    store.get(&FAILURES, &key(job))?.map_or(Ok(()), |_| store.derived().remove(&FAILURES, &key(job)))
-}
 
 /// Ends and reopens the jobs of this node as its space changes.
 pub(super) struct FailedElsewhere {
     store: Store,
     jobs: Jobs,
+    changes: Changes,
     /// For each group, whether there was space for the downloads of other members, and for this node's own.
     had_space: BTreeMap<GroupId, [bool; 2]>,
 }
 
 impl FailedElsewhere {
     pub(super) fn new(store: &Store, jobs: &Jobs) -> Self {
-        Self { store: store.clone(), jobs: jobs.clone(), had_space: BTreeMap::new() }
+        let changes = store.follow(&[FAILURES.name()]);
+        Self { store: store.clone(), jobs: jobs.clone(), changes, had_space: BTreeMap::new() }
+    }
+
+    /// The jobs that have got a failure since the last call.
+    pub(super) fn take_new(&self) -> impl Iterator<Item = String> {
+        let keys = self.changes.take().into_iter();
+        keys.filter_map(|key| String::from_utf8(key.get(1..)?.strip_prefix(PREFIX)?.to_vec()).ok())
     }
 
     /// Ends a download for which none of its groups has space, if another member has failed. Returns whether it did.
@@ -68,7 +49,7 @@ impl FailedElsewhere {
         if job.state == State::Running || !matches!(job.key, JobKey::Capture { .. }) {
             return Ok(false);
         }
-        let Some(Row { code, reason, .. }) = self.store.get(&FAILURES, &key(&job.key.text()))? else {
+        let Some(Row { code, reason, .. }) = failures::of(&self.store, &job.key.text())? else {
             return Ok(false);
         };
         for group in groups {
@@ -105,8 +86,4 @@ impl FailedElsewhere {
         }
         Ok(names)
     }
-}
-
-fn key(job: &str) -> Vec<u8> {
-    [PREFIX, job.as_bytes()].concat()
 }

@@ -12,6 +12,7 @@ use crate::{
     apply::{admission, comments, listings, publications, request_rows},
     catalogue::{Catalogue, Transaction, site_states, tags},
     events::Event,
+    failures,
     feeds::repeats,
     group_measures,
     group_mirrors::index,
@@ -79,6 +80,7 @@ pub(super) fn undo(
             }
         }
         Body::AdultMark(mark) => adult_marks::undo(store, entry, mark, tx)?,
+        Body::Failure(failure) => failures::undo(failure, tx),
         Body::Ratings(body) => ratings::undo(store, entry, body, tx)?,
         Body::Viewers(_) => group_viewers::forget_choice(store, &entry.group, tx)?,
         Body::VoidCopy(body) => void_copies::revert(entry, body, tx),
@@ -100,7 +102,6 @@ pub(super) fn undo(
         | Body::Handover(_)
         | Body::Rendition(_)
         | Body::Profile(_)
-        | Body::Failure(_)
         | Body::Confirmation(_)
         | Body::Owners(_)
         | Body::Withdrawal(_)

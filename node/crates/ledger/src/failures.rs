@@ -1,0 +1,48 @@
+//! The latest reason for which a site has refused a download to another member.
+
+use horahora_protocol::entry::{Failure, Outcome};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::Code,
+};
+use serde::{Deserialize, Serialize};
+
+/// Under [`PREFIX`] and the name of the job.
+pub const FAILURES: Table<Row> = Table::named("meta");
+pub const PREFIX: &[u8] = b"local/failed_elsewhere/";
+
+/// A row of [`FAILURES`].
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Row {
+    pub job: String,
+    pub code: Code,
+    pub reason: String,
+}
+
+/// The failure of a job.
+pub fn of(store: &Store, job: &str) -> Result<Option<Row>, StoreError> {
+    store.get(&FAILURES, &key(job))
+}
+
+/// Forgets the failure of a job that a member has done.
+pub fn forget(store: &Store, job: &str) -> Result<(), StoreError> {
+    of(store, job)?.map_or(Ok(()), |_| store.derived().remove(&FAILURES, &key(job)))
+}
+
+/// Stores a failure that has ended its member's attempts, and that any member would meet.
+pub(crate) fn apply(failure: &Failure, batch: &mut Batch) {
+    let is_final = failure.outcome != Outcome::Later && failure.job.starts_with("capture/");
+    let code = serde_json::from_value::<Code>(failure.code.clone().into()).ok().filter(|_| is_final);
+    if let Some(code) = code.filter(|code| code.is_withheld() || *code == Code::ExtractorBroken) {
+        let row = Row { job: failure.job.clone(), code, reason: failure.reason.clone() };
+        batch.put(&FAILURES, &key(&failure.job), &row);
+    }
+}
+
+pub(crate) fn undo(failure: &Failure, batch: &mut Batch) {
+    batch.remove(&FAILURES, &key(&failure.job));
+}
+
+fn key(job: &str) -> Vec<u8> {
+    [PREFIX, job.as_bytes()].concat()
+}
