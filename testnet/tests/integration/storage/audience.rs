@@ -152,7 +152,7 @@ async fn the_people_page_follows_publications_and_withdrawals() {
     let admin = Browser::admin(&node).await;
     assert!(admin.get("/people").await.html().await.contains("Strangers see nothing"));
     import(&node, &fixture, "wedding", &["--public"]).await;
-    assert!(admin.get("/people").await.html().await.contains("1 public video looks personal"));
+    assert!(admin.get("/people").await.html().await.contains("1 public video is personal"));
     let page = admin.form("/sharing", &[("do", "all")]).await.html().await;
     assert!(page.contains("Strangers see nothing"), "{page}");
 }
