@@ -642,7 +642,7 @@ adding-login = <a href="/login?next={ $next }">Log in</a> with an account to add
 adding-admins-only = Only admins can use tickets, reply codes, node addresses and server folders. Send this text to the node's admin.
 adding-suggested = Your link was sent to the moderators
 adding-counts = Archived: { $done } of { $all }. Failed: { $failed }.
-adding-ends-filters = This link is already archived with a filter for the title, number, height or size of its videos. Adding it with these options ends that filter for all members.
+adding-ends-filters = This link is already archived with only its details, or with a filter for the title, number, height or size of its videos. Adding it with these options ends that filter for all members.
 adding-details = Show details
 adding-all-links = Show all { $n } downloads
 adding-refresh = Refresh

@@ -592,7 +592,7 @@ adding-login = <a href="/login?next={ $next }">登录</a>账号后即可添加�
 adding-admins-only = 只有管理员可以使用入群邀请码、回复码、节点地址和服务器文件夹。请把这段内容发给管理员。
 adding-suggested = 链接已发给审核员
 adding-counts = 共 { $all } 个，已归档 { $done } 个，失败 { $failed } 个。
-adding-ends-filters = 此链接已在存档中，并设有标题、数量、分辨率或大小的筛选条件。用当前选项添加后，所有成员的该条件都会取消。
+adding-ends-filters = 此链接已在存档中，但只存档详情，或设有标题、数量、分辨率或大小的筛选条件。用当前选项添加后，所有成员的该条件都会取消。
 adding-details = 查看详情
 adding-all-links = 查看全部 { $n } 项下载
 adding-refresh = 刷新

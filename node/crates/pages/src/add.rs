@@ -248,6 +248,7 @@ async fn add_links(
 /// Whether a form lacks a filter that somebody has set for a known link. A start date does not count, because each subscription has one.
 fn ends_a_filter(before: &Options, new: &Options) -> bool {
     (before.title.is_some() && new.title.is_none())
+        || (!before.media && new.media)
         || (before.newest.is_some() && new.newest.is_none())
         || (before.max_height.is_some() && new.max_height.is_none())
         || (before.max_bytes.is_some() && new.max_bytes.is_none())

@@ -1,16 +1,13 @@
 //! Followed sources: new uploads are archived soon, the members of a group share the checks, and pages say when they happen.
 
-use horahora_testnet::{
-    cluster::{Node, fixture},
-    stored::until_idle,
-};
+use horahora_testnet::cluster::{Node, fixture};
 use reqwest::{StatusCode, header};
 use serde_json::{Value, json};
 
 use crate::support::{
     browser::{login_link, run_browser_script},
     client::Browser,
-    groups::{GROUP, form_group},
+    groups::{GROUP, form_group, set_copies},
     html::{Html, ReadHtml},
     sites::{node_with_check_interval, request_status},
 };
@@ -122,17 +119,30 @@ async fn a_tag_that_is_still_empty_is_followed() {
 #[tokio::test]
 async fn videos_with_only_their_details_are_downloaded_once_a_request_wants_them() {
     let fixture = fixture().await.unwrap();
-    let node = Node::at(&fixture).await.unwrap();
-    let tag = "https://www.nicovideo.jp/tag/YTPMV_2";
-    node.cli_json(&["archive", tag, "--media", "false"]).await.unwrap();
-    let is_listed = async || Ok(node.get_as_admin("/api/v1/search").await?["total"] == 2);
-    node.until("both videos are listed", is_listed).await.unwrap();
-    until_idle(&node).await.unwrap();
-    for (link, id) in [("https://www.nicovideo.jp/watch/sm30001", "sm30001"), (tag, "sm30002")] {
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    form_group(&nodes).await;
+    let [founder, author] = &nodes;
+    set_copies(founder, 1).await;
+    let tag = "https://www.nicovideo.jp/tag/YTPMV_3";
+    founder.cli_json(&["pause"]).await.unwrap();
+    let request = founder.cli_json(&["archive", tag, "--group", GROUP, "--media", "false"]).await.unwrap();
+    let id = request[0]["id"].as_str().or(request["id"].as_str()).unwrap();
+    founder.settled(id, &["done"]).await.unwrap();
+    founder.cli_json(&["resume"]).await.unwrap();
+    let is_copied = async || Ok(request_status(founder, id).await["completeness"]["safe"] == 3);
+    founder.until("both members store the details", is_copied).await.unwrap();
+    let download = async |link: &str, id: &str| {
         assert_eq!(fixture.served(id), 0);
-        node.cli_json(&["archive", link, "--media", "true"]).await.unwrap();
-        node.until("the video is downloaded", async || Ok(fixture.served(id) > 0)).await.unwrap();
-    }
+        founder.cli_json(&["archive", link, "--group", GROUP, "--media", "true"]).await.unwrap();
+        founder.until("the video is downloaded", async || Ok(fixture.served(id) > 0)).await.unwrap();
+    };
+    download("https://www.nicovideo.jp/watch/sm30001", "sm30001").await;
+    author.cli_json(&["group", "leave", "--force"]).await.unwrap();
+    let members =
+        format!("/api/v1/groups/{}/members", founder.group(GROUP).await.unwrap()["id"].as_str().unwrap());
+    let is_alone = async || Ok(founder.get_as_admin(&members).await?.as_array().unwrap().len() == 1);
+    founder.until("the author has left", is_alone).await.unwrap();
+    download(tag, "sm30002").await;
 }
 
 #[tokio::test]

@@ -1,69 +1,115 @@
-//! Downloads the videos that were archived with their details alone, once their request wants the media too. A check for changes
+//! Downloads the videos that were archived with their details alone, once a request wants the media too. A check for changes
 //! does that, but the next regular one can be half a year away.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use horahora_ledger::apply::requests::options_of;
-use horahora_protocol::{Cid, step_limit::StepLimit};
+use horahora_ledger::apply::requests::{find, options_of};
+use horahora_protocol::{VideoId, manifest::Manifest, step_limit::StepLimit};
 use horahora_storage::{
     db::{StoreError, Table},
-    tables::{REQUEST_VIDEOS, REQUESTS},
+    tables::{REQUEST_VIDEOS, REQUESTS, VIDEOS, VideoRow},
 };
-use horahora_system::tasks::{Tasks, spawn_blocking};
-use tokio::time::sleep;
+use horahora_system::tasks::Tasks;
+use tokio::{task::yield_now, time::sleep};
 
 use super::{Deps, recheck::schedule::RecheckSchedule};
 
-/// The requests that wanted no media when this node last saw them, under [`PREFIX`] and their IDs.
+/// The requests that have ever wanted no media, each with whether it still does, under [`REQUEST_PREFIX`] and its ID.
 const DETAILS_ONLY: Table<bool> = Table::named("meta");
-const PREFIX: &[u8] = b"local/details_only/";
+const REQUEST_PREFIX: &[u8] = b"local/details_only/";
+/// The number of requests that wanted the media of a video at its last check, under [`VIDEO_PREFIX`] and its ID. A check that
+/// fails changes the video's row, and must not cause another.
+const WANTED_BY: Table<usize> = Table::named("meta");
+const VIDEO_PREFIX: &[u8] = b"local/media_wanted/";
 const PAGE: StepLimit = StepLimit::new("videos that lack their media", 5_000, 1..=3);
 /// A listing changes its request with every page, so changes are collected for this time.
 const PAUSE: Duration = Duration::from_secs(1);
 
+struct Watch {
+    deps: Arc<Deps>,
+    rechecks: Arc<RecheckSchedule>,
+}
+
 pub(super) fn follow(deps: &Arc<Deps>, rechecks: &Arc<RecheckSchedule>, tasks: &Tasks) {
-    let (deps, rechecks) = (deps.clone(), rechecks.clone());
+    let watch = Watch { deps: deps.clone(), rechecks: rechecks.clone() };
     tasks.spawn("details-only", async move {
-        let changes = deps.store.follow(&[REQUESTS.name()]);
+        let changes = watch.deps.store.follow(&[REQUESTS.name(), VIDEOS.name()]);
         let mut changed = None;
         loop {
-            let parts = (deps.clone(), rechecks.clone());
-            if let Ok(Err(error)) = spawn_blocking(move || compare(&parts.0, &parts.1, changed)).await {
+            if let Err(error) = watch.compare(changed).await {
                 tracing::error!("could not look for videos that lack their media: {error}");
             }
             changes.some().await;
             sleep(PAUSE).await;
-            changed =
-                Some(changes.take().into_iter().filter_map(|key| Some(key.get(1..)?.to_vec())).collect());
+            changed = Some(changes.take());
         }
     });
 }
 
-/// Without `keys`, all requests are compared.
-fn compare(deps: &Deps, rechecks: &RecheckSchedule, keys: Option<Vec<Vec<u8>>>) -> Result<(), StoreError> {
-    let store = deps.store.derived();
-    for key in keys.map_or_else(|| store.keys(&REQUESTS, None, usize::MAX), Ok)? {
-        let Some(row) = store.get(&REQUESTS, &key)? else { continue };
-        let marker = [PREFIX, &row.id.to_bytes()].concat();
-        match (options_of(&row).media, store.get(&DETAILS_ONLY, &marker)?) {
-            (false, None) => store.put(&DETAILS_ONLY, &marker, &true)?,
-            (true, Some(_)) => {
-                queue_checks(deps, rechecks, &row.id)?;
-                store.remove(&DETAILS_ONLY, &marker)?;
-            }
-            _ => {}
+impl Watch {
+    /// The first byte of each key is 0 for a request, and 1 for a video. Without keys, all requests are compared.
+    async fn compare(&self, changed: Option<BTreeSet<Vec<u8>>>) -> Result<(), StoreError> {
+        let store = &self.deps.store;
+        let of_table = |table: u8| changed.iter().flatten().filter_map(move |key| key.strip_prefix(&[table]));
+        let requests = match changed {
+            Some(_) => of_table(0).map(<[u8]>::to_vec).collect(),
+            None => store.keys(&REQUESTS, None, usize::MAX)?,
+        };
+        for key in requests {
+            self.compare_request(&key).await?;
         }
+        if store.scan(&DETAILS_ONLY, REQUEST_PREFIX, None, 1)?.is_empty() {
+            return Ok(());
+        }
+        let videos: Vec<VideoId> =
+            of_table(1).filter_map(|id| str::from_utf8(id).ok()?.parse().ok()).collect();
+        // The only request of a video has been compared above.
+        self.queue_checks(&videos, 2).await
     }
-    Ok(())
+
+    async fn compare_request(&self, key: &[u8]) -> Result<(), StoreError> {
+        yield_now().await;
+        let store = self.deps.store.derived();
+        let Some(row) = store.get(&REQUESTS, key)? else { return Ok(()) };
+        let marker = [REQUEST_PREFIX, &row.id.to_bytes()].concat();
+        let is_details_only = !options_of(&row).media;
+        if store.get(&DETAILS_ONLY, &marker)?.unwrap_or(false) == is_details_only {
+            return Ok(());
+        }
+        if !is_details_only {
+            for page in store.pages(&REQUEST_VIDEOS, &row.id.to_bytes(), PAGE.get()) {
+                self.queue_checks(&Vec::from_iter(page?.into_iter().map(|(_, video)| video)), 1).await?;
+            }
+        }
+        store.put(&DETAILS_ONLY, &marker, &is_details_only)
+    }
+
+    /// Checks the stored videos without media that have at least `requests`, if a further one wants the media.
+    async fn queue_checks(&self, videos: &[VideoId], requests: usize) -> Result<(), StoreError> {
+        let (store, mut due) = (self.deps.store.derived(), Vec::new());
+        for id in videos {
+            yield_now().await;
+            let video = self.deps.catalogue.video(id)?.filter(|video| video.requests.len() >= requests);
+            let Some(video) = video else { continue };
+            let mut wanted_by = 0;
+            for request in &video.requests {
+                wanted_by +=
+                    usize::from(find(&store, request)?.is_some_and(|(_, row)| options_of(&row).media));
+            }
+            let key = [VIDEO_PREFIX, id.as_str().as_bytes()].concat();
+            if wanted_by > store.get(&WANTED_BY, &key)?.unwrap_or(0) && lacks_media(&self.deps, &video).await
+            {
+                store.put(&WANTED_BY, &key, &wanted_by)?;
+                due.push(video);
+            }
+        }
+        self.rechecks.queue_in_turn(&due)
+    }
 }
 
-fn queue_checks(deps: &Deps, rechecks: &RecheckSchedule, request: &Cid) -> Result<(), StoreError> {
-    for page in deps.store.pages(&REQUEST_VIDEOS, &request.to_bytes(), PAGE.get()) {
-        let mut videos = Vec::new();
-        for (_, video) in page? {
-            videos.extend(deps.catalogue.video(&video)?);
-        }
-        rechecks.queue_in_turn(&videos)?;
-    }
-    Ok(())
+/// Whether the shown capture of a video has only its details. False if this node does not store its manifest.
+pub(super) async fn lacks_media(deps: &Deps, video: &VideoRow) -> bool {
+    let Some(manifest) = video.manifest else { return false };
+    let block = deps.blobs.read_verified(manifest).await;
+    block.is_ok_and(|block| Manifest::decode(&block).is_ok_and(|manifest| manifest.original.is_empty()))
 }

@@ -26,13 +26,11 @@ use horahora_system::clock;
 use super::{
     Deps,
     anthologies::Anthologies,
-    files::last_manifest,
     import::FolderListing,
     list_counts::ListCount,
     listed::{ListedVideos, ListingParts, Reached},
     local::same::Matcher,
     local_io,
-    recheck::schedule::RecheckSchedule,
     recovery::Recoveries,
     rows::is_listed,
     shared::Shared,
@@ -76,7 +74,6 @@ pub(super) struct ListingJob {
     selection: Arc<Selection>,
     approval_details: Arc<ApprovalDetails>,
     recoveries: Arc<Recoveries>,
-    rechecks: Arc<RecheckSchedule>,
     quick_check: QuickCheck,
     folder_listing: FolderListing,
 }
@@ -95,7 +92,6 @@ impl ListingJob {
             selection,
             approval_details,
             recoveries: shared.recoveries.clone(),
-            rechecks: shared.rechecks.clone(),
             quick_check,
             folder_listing,
         }
@@ -131,28 +127,7 @@ impl ListingJob {
                 listed => listed,
             }
         };
-        listed.map_err(|failure| if row.is_list() { failure.of_list() } else { failure })?;
-        self.want_media(&request).await
-    }
-
-    /// Starts the download for the link of a single video, if this node has archived only its details.
-    async fn want_media(&self, request: &Cid) -> Result<(), Failure> {
-        let (store, catalogue) = (&self.deps.store, &self.deps.catalogue);
-        let row = apply::requests::find(store, request)?;
-        if row.is_none_or(|(_, row)| row.is_list() || !apply::requests::options_of(&row).media) {
-            return Ok(());
-        }
-        for (_, id) in apply::requests::videos_of(store, request, None, 1)? {
-            let Some(video) = catalogue.video(&id)? else { continue };
-            let own = catalogue.captures.own(&video)?;
-            if let Some((_, latest)) = own.iter().max_by_key(|(_, capture)| capture.started)
-                && let Ok(manifest) = last_manifest(&self.deps.blobs, latest).await
-                && manifest.original.is_empty()
-            {
-                self.rechecks.queue_early(&video)?;
-            }
-        }
-        Ok(())
+        listed.map_err(|failure| if row.is_list() { failure.of_list() } else { failure })
     }
 
     /// Returns the video of a YouTube link if nothing depends on its details before the download. Reading them twice would

@@ -28,6 +28,7 @@ use super::{
     anthologies::Anthologies,
     archiver::Archiver,
     creator_profiles::CreatorProfiles,
+    details_only::lacks_media,
     disk_space::check_space,
     episodes::describe_episode,
     files::{last_manifest, read_json, store_file},
@@ -108,13 +109,20 @@ impl RecheckJob {
         self.report(&row, &groups, checked).await
     }
 
-    /// Checks whether the site still has a former member's video.
+    /// Checks whether the site still has a former member's video, and downloads it if only its details are archived.
     async fn check_orphan(&self, row: &VideoRow, job: &JobRow) -> Result<(), Failure> {
         let Some(orphan) = Orphan::of(&self.deps, row)? else { return Ok(()) };
         self.deps.events.progress(&job.key.text(), 0.0, Step::CheckSite);
         let ingest = self.deps.ingest.with_login(orphan.login(&self.deps.catalogue)?);
-        let checked =
+        let mut checked =
             ingest.ask(&row.url).await.map(|found| found.is_some_and(|found| found.kind == Kind::Video));
+        if matches!(checked, Ok(true))
+            && wanted_quality(&self.deps.store, &row.id)?.media
+            && lacks_media(&self.deps, row).await
+        {
+            self.want_in_groups_of(&row.id, &orphan.capture, job)?;
+            checked = self.archiver.capture(&row.id, job).await.map(|()| true);
+        }
         let reported = self.report(row, &orphan.groups, checked).await;
         let is_repeated = reported.is_ok() && self.repeat_if_requested(row)?;
         if orphan.is_assigned() && is_last_attempt(reported.as_ref().err(), job) && !is_repeated {

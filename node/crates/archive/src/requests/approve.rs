@@ -94,7 +94,11 @@ type WaitingPage = Vec<(Vec<u8>, Option<VideoRow>)>;
 impl Filter {
     /// The words, each as an ID and as text. A link stands for its video.
     fn terms(&self) -> Vec<(String, String)> {
-        let id = |word| of_link(word).map_or_else(|| word.to_owned(), |id| id.to_string());
+        let id = |word| {
+            of_link(word)
+                .or_else(|| of_link(&format!("https://{word}")))
+                .map_or_else(|| word.to_owned(), |id| id.to_string())
+        };
         self.words.split_whitespace().map(|word| (id(word), fold(word))).collect()
     }
 
