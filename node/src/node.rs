@@ -403,7 +403,7 @@ async fn run_until_exit(
         open_changes.close();
         let last_changes = async {
             open_changes.wait().await;
-            sync.report_removed_copies().await;
+            sync.say_farewell().await;
         };
         _ = tokio::time::timeout(LAST_CHANGES, last_changes).await;
     };

@@ -333,7 +333,10 @@ fn print_questions(content: &PublicContent) {
         } else if video.has_link {
             format!("{nodes} can take it back after you withdraw your link on the page People.")
         } else {
-            format!("Ask {nodes} to upgrade, and to run `horahora audience {} --household`.", video.id)
+            format!(
+                "Ask {nodes} to run `horahora audience {} --household`, with version 0.5.0 or later.",
+                video.id
+            )
         };
         print(format_args!("  {}  {}\n    {step}", video.id, one_line(&video.title)));
     }

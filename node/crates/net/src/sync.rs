@@ -45,6 +45,7 @@ use super::{
 mod answer;
 mod caveats;
 mod claims;
+mod farewell;
 mod follow_links;
 mod heads;
 mod holdings;
@@ -136,10 +137,10 @@ struct KnownPresence {
 }
 
 impl FeedSync {
-    /// Gives the connected members a last report, if they still count a copy that this node has removed. They would count it for
-    /// days after this node has stopped. This can take over 3 seconds, and has no time limit.
-    pub async fn report_removed_copies(&self) {
-        holdings::report_removed_copies(self).await;
+    /// Tells the connected members of removed copies and of departures, before this node stops. This can take over 3 seconds, and
+    /// has no time limit.
+    pub async fn say_farewell(&self) {
+        farewell::say(self).await;
     }
 
     /// Whether the readers of a group get this node's name.

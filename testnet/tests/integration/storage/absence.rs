@@ -87,6 +87,23 @@ async fn a_member_that_stops_right_after_a_deletion_reports_it_first() {
     until_value(&barn, VIDEO, "/plan/copies", json!(1)).await;
 }
 
+#[tokio::test]
+async fn a_member_that_stops_right_after_leaving_is_no_member_for_the_others() {
+    let fixture = fixture().await.unwrap();
+    for kind in ["--public", "--private"] {
+        let (founder, mut member) = (home_node(&fixture, "attic").await, home_node(&fixture, "barn").await);
+        founder.cli_json(&["group", "create", GROUP, kind]).await.unwrap();
+        let ticket = founder.cli_json(&["invite"]).await.unwrap()["ticket"].take();
+        member.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+        let group = founder.group(GROUP).await.unwrap()["id"].take();
+        let members = format!("/api/v1/groups/{}/members", group.as_str().unwrap());
+        member.cli_json(&["group", "leave"]).await.unwrap();
+        member.stop().await.unwrap();
+        let is_alone = async || Ok(founder.get_as_admin(&members).await?.as_array().unwrap().len() == 1);
+        founder.until("the member has left", is_alone).await.unwrap();
+    }
+}
+
 /// Deletes a node's copy, and waits until the other holder knows that.
 async fn give_up(node: &Node, other: &Node, id: &str) {
     let path = format!("/api/v1/videos/niconico%3A{id}");

@@ -87,6 +87,23 @@ async fn compare_feeds(sync: &FeedSync, node: NodeId) -> bool {
     true
 }
 
+/// Whether a node has this node's latest entry in a group, or `None` if it does not answer. The request makes it fetch what it lacks.
+pub(super) async fn has_own_entries(sync: &FeedSync, node: NodeId, group: GroupId) -> Option<bool> {
+    let feeds = &sync.deps().feeds;
+    let (own, head) = feeds.own_head_in(&group).await?;
+    let (_, ours) = feeds.heads(&node).await.ok()?.into_iter().find(|(id, _)| *id == group)?;
+    let presence = ByteBuf::from(own_presence(sync, feeds.home()));
+    let ask = Ask { v: 2, presence, groups: vec![(group, digest(&ours))] };
+    let Response::Heads(response) = sync.ask(&node, Request::Heads(ask)).await? else { return None };
+    // A private group is missing once the node knows that this one has left.
+    let theirs = response.groups.into_iter().find(|heads| genesis_id(heads) == group);
+    Some(
+        theirs
+            .and_then(|heads| heads.feeds)
+            .is_none_or(|all| all.contains(&(own.node, own.incarnation, head))),
+    )
+}
+
 /// Answers a comparison by another node. Starts one in return if the digests differ, or if the last one is not recent.
 pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> Option<Heads> {
     if !check_presence(sync, &node, &theirs.presence).await {

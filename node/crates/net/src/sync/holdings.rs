@@ -1,8 +1,5 @@
 //! Exchange of reports of complete copies. Each node sends its own, and `passed_reports` covers those that are offline.
 
-use std::time::Duration;
-
-use futures::future::join_all;
 use horahora_ledger::budgets::{Space, rough};
 use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
 use horahora_ledger::events::Event;
@@ -16,7 +13,6 @@ use horahora_protocol::{
 };
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
-use tokio::time::sleep;
 
 use super::{
     FeedSync,
@@ -28,8 +24,6 @@ use crate::{Offence, misbehaviour::of_message};
 
 /// Minimum interval before a node that requests a report is asked for its own.
 const ASK_BACK_MS: u64 = 3_000;
-/// Pause between two attempts to give a member the last report before a stop.
-const LAST_REPORT_PAUSE: Duration = Duration::from_millis(400);
 /// Maximum number of answers about one group. Each has at least one shelf.
 const ROUNDS: usize = SHELVES;
 
@@ -52,24 +46,6 @@ pub(super) async fn compare_holdings(sync: &FeedSync, node: NodeId) {
     sync.asked().entry(node).or_default().reports = reports;
 }
 
-pub(super) async fn report_removed_copies(sync: &FeedSync) {
-    let deps = sync.deps();
-    let Some(removed) = deps.catalogue.copies().removed_at() else { return };
-    let me = deps.key.node_id();
-    let is_uninformed = |node: &NodeId| {
-        groups_with(sync, node).iter().any(|group| deps.groups.counts(group, &me))
-            && sync.asked().get(node).is_none_or(|asked| asked.informed <= removed)
-    };
-    let inform = async |node: NodeId| {
-        // The requested node also requests the report of this one, unless it has just done so.
-        while deps.net.compatible_peers().contains(&node) && is_uninformed(&node) {
-            compare_holdings(sync, node).await;
-            sleep(LAST_REPORT_PAUSE).await;
-        }
-    };
-    join_all(deps.net.compatible_peers().into_iter().map(inform)).await;
-}
-
 /// Whether a node has reported its copies a moment ago in all groups in which they count.
 pub(super) fn has_holdings(sync: &FeedSync, node: &NodeId) -> bool {
     let wanted = groups_with(sync, node).len();
@@ -80,7 +56,7 @@ pub(super) fn has_holdings(sync: &FeedSync, node: &NodeId) -> bool {
 }
 
 /// Groups in which a node's copies count.
-fn groups_with(sync: &FeedSync, node: &NodeId) -> Vec<GroupId> {
+pub(super) fn groups_with(sync: &FeedSync, node: &NodeId) -> Vec<GroupId> {
     let (groups, me) = (sync.deps().groups.all(), sync.deps().key.node_id());
     let readable =
         groups.into_iter().filter(|view| view.group.may_read(&me) || !view.group.gone.contains_key(&me));
