@@ -504,6 +504,11 @@ impl Jobs {
         self.0.rechecks.queue_now(video)
     }
 
+    /// Downloads those of the videos of which only the details are archived.
+    pub(crate) fn download_missing_media(&self, videos: &[VideoId]) -> Result<(), StoreError> {
+        self.0.rechecks.queue_missing_media(videos)
+    }
+
     /// Whether this node stores a former member's video, and can therefore check that the site still has it.
     pub fn stands_in_for_author(&self, video: &VideoRow) -> Result<bool, StoreError> {
         self.0.rechecks.stands_in_for_author(video)

@@ -140,7 +140,9 @@ impl Catalogue {
             (Body::Tags(body), _) => tags::apply(self, (entry.at, entry.node), Some(entry.group), body, tx)?,
             (Body::AdultMark(mark), Some(role)) => adult_marks::apply(store, entry, role, mark, tx)?,
             (Body::Ratings(body), _) => ratings::apply(store, entry, body, tx)?,
-            (Body::Failure(failure), _) if entry.node != self.me => failures::apply(failure, tx),
+            (Body::Failure(failure), _) if entry.node != self.me => {
+                failures::apply(store, entry, failure, tx)?
+            }
             (Body::Viewers(body), Some(role)) => {
                 group_viewers::apply(store, view, (entry.at, role), body.allowed, tx)?
             }

@@ -35,13 +35,14 @@ const WORKS: Table<bool> = Table::named("counted_feeds");
 const WORKS_PREFIX: &[u8] = b"works/";
 
 /// Kinds of entries that have an effect only from a member.
-const MEMBER_KINDS: [&str; 14] = [
+const MEMBER_KINDS: [&str; 15] = [
     "request",
     "request-change",
     "listing",
     "list-count",
     "capture",
     "rendition",
+    "failure",
     "origin",
     "said",
     "views",

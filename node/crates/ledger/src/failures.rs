@@ -1,6 +1,9 @@
 //! The latest reason for which a site has refused a download to another member.
 
-use horahora_protocol::entry::{Failure, Outcome};
+use horahora_protocol::{
+    NodeId, Timestamp,
+    entry::{Entry, Failure, Outcome},
+};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::Code,
@@ -17,6 +20,9 @@ pub struct Row {
     pub job: String,
     pub code: Code,
     pub reason: String,
+    /// Time and writer of its entry. The latest one counts, in whichever order the entries arrive.
+    #[serde(default)]
+    written: Option<(Timestamp, NodeId)>,
 }
 
 /// The failure of a job.
@@ -30,15 +36,29 @@ pub fn forget(store: &Store, job: &str) -> Result<(), StoreError> {
 }
 
 /// Stores a failure that has ended its member's attempts, and that any member would meet.
-pub(crate) fn apply(failure: &Failure, batch: &mut Batch) {
+pub(crate) fn apply(
+    store: &Store,
+    entry: &Entry,
+    failure: &Failure,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
     let is_final = failure.outcome != Outcome::Later && failure.job.starts_with("capture/");
     let code = serde_json::from_value::<Code>(failure.code.clone().into()).ok().filter(|_| is_final);
-    if let Some(code) = code.filter(|code| code.is_withheld() || *code == Code::ExtractorBroken) {
-        let row = Row { job: failure.job.clone(), code, reason: failure.reason.clone() };
-        batch.put(&FAILURES, &key(&failure.job), &row);
+    let Some(code) = code.filter(|code| code.is_withheld() || *code == Code::ExtractorBroken) else {
+        return Ok(());
+    };
+    let (key, written) = (key(&failure.job), Some((entry.at, entry.node)));
+    if store.get_after(batch, &FAILURES, &key)?.is_none_or(|known| known.written <= written) {
+        batch.put(
+            &FAILURES,
+            &key,
+            &Row { job: failure.job.clone(), code, reason: failure.reason.clone(), written },
+        );
     }
+    Ok(())
 }
 
+/// The failures that still count are applied again afterwards.
 pub(crate) fn undo(failure: &Failure, batch: &mut Batch) {
     batch.remove(&FAILURES, &key(&failure.job));
 }

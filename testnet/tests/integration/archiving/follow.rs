@@ -146,6 +146,30 @@ async fn videos_with_only_their_details_are_downloaded_once_a_request_wants_them
 }
 
 #[tokio::test]
+async fn videos_with_only_their_details_are_missing_until_a_member_downloads_them() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    form_group(&nodes).await;
+    let [founder, author] = &nodes;
+    let tag = "https://www.nicovideo.jp/tag/YTPMV_2";
+    founder.cli_json(&["pause"]).await.unwrap();
+    let request = founder.cli_json(&["archive", tag, "--group", GROUP, "--media", "false"]).await.unwrap();
+    let id = request[0]["id"].as_str().or(request["id"].as_str()).unwrap();
+    founder.settled(id, &["done"]).await.unwrap();
+    author.cli_json(&["pause"]).await.unwrap();
+    founder.cli_json(&["resume"]).await.unwrap();
+    founder.cli_json(&["archive", tag, "--group", GROUP, "--media", "true"]).await.unwrap();
+    let counts = async |archived: u64, missing: u64| {
+        let counted = &request_status(founder, id).await["completeness"];
+        Ok(counted["archived"] == archived && counted["missing"] == missing)
+    };
+    founder.until("both videos are missing", async || counts(0, 2).await).await.unwrap();
+    founder.cli_json(&["downloads", "retry", id]).await.unwrap();
+    founder.until("both videos are archived", async || counts(2, 0).await).await.unwrap();
+    assert!(fixture.served("sm30001") > 0 && fixture.served("sm30002") > 0);
+}
+
+#[tokio::test]
 async fn add_asks_before_it_ends_the_filter_of_a_known_link() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();

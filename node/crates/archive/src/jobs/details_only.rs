@@ -4,10 +4,10 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use horahora_ledger::apply::requests::{find, options_of};
-use horahora_protocol::{VideoId, manifest::Manifest, step_limit::StepLimit};
+use horahora_protocol::{VideoId, step_limit::StepLimit};
 use horahora_storage::{
     db::{StoreError, Table},
-    tables::{REQUEST_VIDEOS, REQUESTS, VIDEOS, VideoRow},
+    tables::{REQUEST_VIDEOS, REQUESTS, VIDEOS},
 };
 use horahora_system::tasks::Tasks;
 use tokio::{task::yield_now, time::sleep};
@@ -97,7 +97,8 @@ impl Watch {
                     usize::from(find(&store, request)?.is_some_and(|(_, row)| options_of(&row).media));
             }
             let key = [VIDEO_PREFIX, id.as_str().as_bytes()].concat();
-            if wanted_by > store.get(&WANTED_BY, &key)?.unwrap_or(0) && lacks_media(&self.deps, &video).await
+            if wanted_by > store.get(&WANTED_BY, &key)?.unwrap_or(0)
+                && self.deps.catalogue.captures.has_only_details(&video)?
             {
                 store.put(&WANTED_BY, &key, &wanted_by)?;
                 due.push(video);
@@ -105,11 +106,4 @@ impl Watch {
         }
         self.rechecks.queue_in_turn(&due)
     }
-}
-
-/// Whether the shown capture of a video has only its details. False if this node does not store its manifest.
-pub(super) async fn lacks_media(deps: &Deps, video: &VideoRow) -> bool {
-    let Some(manifest) = video.manifest else { return false };
-    let block = deps.blobs.read_verified(manifest).await;
-    block.is_ok_and(|block| Manifest::decode(&block).is_ok_and(|manifest| manifest.original.is_empty()))
 }

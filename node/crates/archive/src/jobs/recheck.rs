@@ -28,7 +28,6 @@ use super::{
     anthologies::Anthologies,
     archiver::Archiver,
     creator_profiles::CreatorProfiles,
-    details_only::lacks_media,
     disk_space::check_space,
     episodes::describe_episode,
     files::{last_manifest, read_json, store_file},
@@ -111,15 +110,14 @@ impl RecheckJob {
 
     /// Checks whether the site still has a former member's video, and downloads it if only its details are archived.
     async fn check_orphan(&self, row: &VideoRow, job: &JobRow) -> Result<(), Failure> {
-        let Some(orphan) = Orphan::of(&self.deps, row)? else { return Ok(()) };
+        let Some(orphan) = Orphan::of(&self.deps, row)? else {
+            return self.download_for_author(row, job).await;
+        };
         self.deps.events.progress(&job.key.text(), 0.0, Step::CheckSite);
         let ingest = self.deps.ingest.with_login(orphan.login(&self.deps.catalogue)?);
         let mut checked =
             ingest.ask(&row.url).await.map(|found| found.is_some_and(|found| found.kind == Kind::Video));
-        if matches!(checked, Ok(true))
-            && wanted_quality(&self.deps.store, &row.id)?.media
-            && lacks_media(&self.deps, row).await
-        {
+        if matches!(checked, Ok(true)) && self.lacks_wanted_media(row)? {
             self.want_in_groups_of(&row.id, &orphan.capture, job)?;
             checked = self.archiver.capture(&row.id, job).await.map(|()| true);
         }
@@ -131,6 +129,23 @@ impl RecheckJob {
             self.deps.store.write(batch)?;
         }
         reported
+    }
+
+    /// Downloads a video of which another member has archived only the details. That member may have no space.
+    async fn download_for_author(&self, row: &VideoRow, job: &JobRow) -> Result<(), Failure> {
+        let Some(capture) = row.capture else { return Ok(()) };
+        let groups = self.deps.catalogue.captures.groups_of(&capture)?;
+        if !self.lacks_wanted_media(row)? || unclaimed_room(&self.deps.catalogue, &groups) == Some(0) {
+            return Ok(());
+        }
+        self.want_in_groups_of(&row.id, &capture, job)?;
+        let captured = self.archiver.capture(&row.id, job).await;
+        self.report(row, &groups, captured.map(|()| true)).await
+    }
+
+    fn lacks_wanted_media(&self, row: &VideoRow) -> Result<bool, Failure> {
+        Ok(self.deps.catalogue.captures.has_only_details(row)?
+            && wanted_quality(&self.deps.store, &row.id)?.media)
     }
 
     /// Publishes that a video is gone or back, if a check shows that. `row` is from before the check.

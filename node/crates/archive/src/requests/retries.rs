@@ -46,6 +46,12 @@ impl Requests {
         if is_site_list || !has_ended {
             self.retry_videos(row, view.state == State::Waiting)?;
         }
+        if cause == Cause::Retry && view.options.media && !is_local(&row.url) {
+            for page in self.store.pages(&REQUEST_VIDEOS, &row.id.to_bytes(), PAGE.get()) {
+                self.jobs
+                    .download_missing_media(&Vec::from_iter(page?.into_iter().map(|(_, video)| video)))?;
+            }
+        }
         Ok(())
     }
 

@@ -51,6 +51,8 @@ const LOST: &str =
 const DELETED: &str =
     "A member deleted the last copy of this video. An admin of the group can get it back under Overview.";
 
+const ONLY_DETAILS: &str = "Only the details of this video are archived. The member that archived them downloads the video if it has disk space. Try again to download it on this node.";
+
 const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
 const NOT_SHARED: &str = "The group lacks videos that this node has for a narrower audience. To share one, use its page, or run `horahora audience VIDEO --group NAME`.";
 
@@ -398,6 +400,7 @@ impl Views {
     ) -> Result<Sum, StoreError> {
         let census = self.safety.census();
         let is_counted = is_site_list(row);
+        let wants_media = options_of(row).media && !is_local(&row.url);
         let is_of_others = row.by.is_some() && !row.is_wanted_by(&self.feeds.me());
         let shared = row
             .group
@@ -421,8 +424,17 @@ impl Views {
                 }
                 let may_be_lost = video.state == State::Done && !self.is_stored_here(&video);
                 let is_assessed = may_be_lost || (is_counted && video.manifest.is_some());
-                let assessment = if is_assessed { census.assess(&video)? } else { None };
-                if shared.is_some() && withdrawals.has_video(&id)? && self.stays_withdrawn(&video, shared)? {
+                let mut assessment = if is_assessed { census.assess(&video)? } else { None };
+                if wants_media
+                    && !assessment.as_ref().is_some_and(|found| found.is_deleted)
+                    && self.mark_missing_media(&mut video)?
+                {
+                    // Copies of the details are no copies of the video.
+                    assessment = None;
+                } else if shared.is_some()
+                    && withdrawals.has_video(&id)?
+                    && self.stays_withdrawn(&video, shared)?
+                {
                     (video.state, video.code, video.reason) =
                         (State::NeedsOperator, Some(Code::Withdrawn), Some(WITHDRAWN.to_owned()));
                 } else if may_be_lost
@@ -455,6 +467,19 @@ impl Views {
             sum.last_key = Some(last);
         }
         Ok(sum)
+    }
+
+    /// Gives a video of which only the details are archived the state of its media. Returns whether it is such a video.
+    fn mark_missing_media(&self, video: &mut VideoRow) -> Result<bool, StoreError> {
+        if video.state != State::Done || !self.catalogue.captures.has_only_details(video)? {
+            return Ok(false);
+        }
+        let download = self.jobs.queue().get(&JobKey::Look { video: video.id.clone() })?;
+        (video.state, video.code, video.reason) = match download.filter(|job| job.state != State::Done) {
+            Some(job) => (job.state, job.code, job.reason),
+            None => (State::NeedsOperator, None, Some(ONLY_DETAILS.to_owned())),
+        };
+        Ok(true)
     }
 
     /// Whether the group of a request lacks a video that this node has for a narrower audience.

@@ -369,6 +369,13 @@ impl Captures {
         Ok(self.store.get(&SUMMARIES, &summary_key(capture, manifest))?.unwrap_or_default().original)
     }
 
+    /// Whether the shown capture of a video has its details and no media.
+    pub fn has_only_details(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        let Some((capture, manifest)) = video.capture.zip(video.manifest) else { return Ok(false) };
+        let summary = self.store.get(&SUMMARIES, &summary_key(&capture, &manifest))?;
+        Ok(summary.is_some_and(|summary| summary.original.is_empty()))
+    }
+
     /// Latest manifests of all known captures of a video, the shown one first.
     pub fn manifests_of(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let captures = self.of(video)?;

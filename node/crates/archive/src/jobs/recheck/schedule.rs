@@ -134,6 +134,20 @@ impl RecheckSchedule {
         if due.is_empty() { Ok(()) } else { self.queue(&due) }
     }
 
+    /// Downloads those of the videos of which only the details are archived, whichever member has archived them.
+    pub(in crate::jobs) fn queue_missing_media(&self, videos: &[VideoId]) -> Result<(), StoreError> {
+        let mut due = Vec::new();
+        for id in videos {
+            if let Some(video) = self.deps.catalogue.video(id)?
+                && self.deps.catalogue.captures.has_only_details(&video)?
+                && video.unseen.is_none()
+            {
+                due.push(video);
+            }
+        }
+        if due.is_empty() { Ok(()) } else { self.queue(&Vec::from_iter(&due)) }
+    }
+
     /// Checks an archived video for changes now. Returns false if that is the job of another node.
     pub(in crate::jobs) fn queue_now(&self, video: &VideoRow) -> Result<bool, StoreError> {
         let may_check = self.may_check(video)?;
