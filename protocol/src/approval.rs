@@ -25,7 +25,7 @@ pub struct Rules {
     /// Which downloaded videos need approval before everybody can see them. Until then only moderators do.
     #[serde(default, skip_serializing_if = "Approve::is_never")]
     pub show: Approve,
-    /// Start of the rule in `show`. Videos captured earlier need no approval.
+    /// Start of the rule in `show`. Readers take it from the times of the entries with rules.
     #[serde(default, skip_serializing_if = "is_never")]
     pub show_since: Timestamp,
     /// Number of members that must approve in addition to the first one. If the group is smaller, all must.
@@ -53,7 +53,7 @@ fn is_zero(number: &u32) -> bool {
 }
 
 /// Which videos need approval, before they are downloaded or before they are shown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Approve {
     /// No videos.
@@ -78,8 +78,7 @@ pub struct Category {
 
 /// The body of a feed entry of the kind `verdict`: a member approves or rejects videos, creators or tags.
 ///
-/// Among the verdicts of all members on a subject the latest counts, and of equally late ones that of the greater node
-/// id. An approval counts only when the latest verdicts of enough members approve the subject, see [`Rules::needed`].
+/// [`crate::belonging`] has the rules for its effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Verdict {
@@ -94,6 +93,34 @@ pub struct Verdict {
     /// Whether the verdict is about downloading or about showing.
     #[serde(default, skip_serializing_if = "Step::is_fetch")]
     pub step: Step,
+}
+
+/// The body of a feed entry of the kind `block`: a rejection in the step [`Step::Fetch`] that also names its reach. A verdict
+/// lifts it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GroupBlock {
+    /// Format version: 1.
+    pub v: u8,
+    /// The subjects, at most [`limits::SUBJECTS`].
+    pub subjects: Vec<Subject>,
+    /// The reason, at most [`limits::REASON_BYTES`].
+    pub reason: String,
+    /// The nodes that it binds.
+    pub reach: Reach,
+    /// Whether it also covers the videos of a creator or a tag that the group has already.
+    pub covers_earlier: bool,
+}
+
+/// The nodes that a rejection binds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Reach {
+    /// The video does not belong in the group. Mirrors keep showing their copies.
+    Group,
+    /// The video must not be shown, also not by mirrors. Every verdict has this reach.
+    #[default]
+    Everywhere,
 }
 
 /// The step that needs approval.
@@ -244,16 +271,18 @@ impl Verdict {
     /// Whether all lists and texts are within their limits.
     #[must_use]
     pub fn is_bounded(&self) -> bool {
-        let fits = |subject: &Subject| match subject {
-            Subject::Video(_) => true,
-            Subject::Creator { site, id } => {
-                site.len() <= limits::SITE_ID_BYTES && id.len() <= limits::NAME_BYTES
-            }
-            Subject::Tag(tag) => tag.len() <= limits::NAME_BYTES,
-        };
-        self.subjects.len() <= limits::SUBJECTS
-            && self.reason.len() <= limits::REASON_BYTES
-            && self.subjects.iter().all(fits)
+        are_bounded(&self.subjects, &self.reason)
+    }
+}
+
+impl GroupBlock {
+    /// The kind of its entries.
+    pub const KIND: &'static str = "block";
+
+    /// Whether all lists and texts are within their limits.
+    #[must_use]
+    pub fn is_bounded(&self) -> bool {
+        are_bounded(&self.subjects, &self.reason)
     }
 }
 
@@ -276,20 +305,15 @@ impl Subject {
     }
 }
 
-/// The decision that counts for a video, from the decisions on its subjects in the order of [`Subject::of`]. The
-/// first decision that is not [`Ruling::Open`] counts. Among tags a rejection has precedence over an approval.
-pub fn counts<R>(said: impl IntoIterator<Item = (Subject, Ruling, R)>) -> Option<(Ruling, R)> {
-    let mut approved = None;
-    for (subject, ruling, why) in said {
-        match (subject, ruling) {
-            (_, Ruling::Open) => {}
-            (Subject::Tag(_), Ruling::Approved) => _ = approved.get_or_insert((ruling, why)),
-            (Subject::Video(_) | Subject::Creator { .. }, _) | (Subject::Tag(_), Ruling::Refused) => {
-                return Some((ruling, why));
-            }
+fn are_bounded(subjects: &[Subject], reason: &str) -> bool {
+    let fits = |subject: &Subject| match subject {
+        Subject::Video(_) => true,
+        Subject::Creator { site, id } => {
+            site.len() <= limits::SITE_ID_BYTES && id.len() <= limits::NAME_BYTES
         }
-    }
-    approved
+        Subject::Tag(tag) => tag.len() <= limits::NAME_BYTES,
+    };
+    subjects.len() <= limits::SUBJECTS && reason.len() <= limits::REASON_BYTES && subjects.iter().all(fits)
 }
 
 #[cfg(test)]
@@ -316,26 +340,5 @@ mod tests {
     fn a_small_group_needs_at_most_one_approval_per_member() {
         let needed = |further, members| Rules { further, ..Rules::default() }.needed(members);
         assert_eq!([needed(0, 0), needed(0, 9), needed(1, 9), needed(u32::MAX, 3)], [1, 1, 2, 3]);
-    }
-
-    #[test]
-    fn verdicts_on_a_video_precede_those_on_its_creator_and_tags() {
-        let video: VideoId = "niconico:sm9".parse().unwrap();
-        let tags = tags(&["Bad ", "good", "dull"]);
-        let subjects: Vec<_> = Subject::of(&video, Some("7"), &tags).collect();
-        assert_eq!(subjects[2], Subject::Tag("bad".to_owned()));
-        let [approved, refused, open] = [Ruling::Approved, Ruling::Refused, Ruling::Open];
-        for (rulings, expected) in [
-            ([open, open, open, open, open], None),
-            ([open, open, open, approved, open], Some((approved, 3))),
-            ([open, open, refused, approved, open], Some((refused, 2))),
-            ([open, open, approved, refused, open], Some((refused, 3))),
-            ([open, approved, refused, refused, open], Some((approved, 1))),
-            ([refused, approved, approved, approved, open], Some((refused, 0))),
-            ([approved, refused, refused, refused, refused], Some((approved, 0))),
-        ] {
-            let rulings = subjects.iter().cloned().zip(rulings).enumerate();
-            assert_eq!(counts(rulings.map(|(n, (subject, ruling))| (subject, ruling, n))), expected);
-        }
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::{
-    approval::Verdict,
+    approval::{GroupBlock, Verdict},
     charter::Charter,
     codec::{
         Cid, CodecError, {self},
@@ -53,7 +53,7 @@ pub struct Entry {
     /// Time of writing, by the node's own clock.
     pub at: Timestamp,
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
-    /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
+    /// `confirmation`, `origin`, `verdict`, `block`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
     /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `void-copy`, `mirror`, `succession`,
     /// `adult-mark`, `ratings`, `list-count`, or a kind from a later version.
     pub kind: String,
@@ -96,6 +96,8 @@ pub enum Body {
     Origin(Origin),
     /// A member approved or rejected videos, creators or tags.
     Verdict(Verdict),
+    /// An admin removed videos, creators or tags from the group.
+    Block(GroupBlock),
     /// A member made a rendition for a capture of another member.
     Rendition(Rendered),
     /// A person's comment, danmaku or vote.
@@ -389,6 +391,7 @@ impl Body {
             Self::Confirmation(_) => "confirmation",
             Self::Origin(_) => "origin",
             Self::Verdict(_) => "verdict",
+            Self::Block(_) => GroupBlock::KIND,
             Self::Rendition(_) => "rendition",
             Self::Said(_) => "said",
             Self::Removal(_) => "removal",
@@ -427,6 +430,7 @@ impl Body {
             Self::Confirmation(body) => codec::block(body),
             Self::Origin(body) => codec::block(body),
             Self::Verdict(body) => codec::block(body),
+            Self::Block(body) => codec::block(body),
             Self::Rendition(body) => codec::block(body),
             Self::Said(body) => codec::block(body),
             Self::Removal(body) => codec::block(body),
@@ -472,6 +476,7 @@ impl Body {
             "confirmation" => Self::Confirmation(codec::decode(block, cap)?),
             "origin" => Self::Origin(codec::decode(block, cap)?),
             "verdict" => Self::Verdict(codec::decode(block, cap)?),
+            GroupBlock::KIND => Self::Block(codec::decode(block, cap)?),
             "rendition" => Self::Rendition(codec::decode(block, cap)?),
             "said" => Self::Said(codec::decode(block, cap)?),
             "removal" => Self::Removal(codec::decode(block, cap)?),
@@ -513,6 +518,7 @@ impl Body {
             Self::Confirmation(body) => (body.v, "", vec![]),
             Self::Origin(body) => (body.v, "", vec![]),
             Self::Verdict(body) => (body.v, "", vec![]),
+            Self::Block(body) => (body.v, "", vec![]),
             Self::Rendition(body) => (body.v, "", vec![&body.id]),
             Self::Said(body) => (body.v, "", vec![]),
             Self::Removal(body) => (body.v, "", vec![]),
@@ -545,6 +551,7 @@ impl Body {
             | Self::Confirmation(_)
             | Self::Origin(_)
             | Self::Verdict(_)
+            | Self::Block(_)
             | Self::Rendition(_)
             | Self::Said(_)
             | Self::Removal(_)
@@ -588,6 +595,7 @@ impl Body {
         }
         if matches!(self, Self::Listing(body) if !body.is_bounded())
             || matches!(self, Self::Verdict(body) if !body.is_bounded())
+            || matches!(self, Self::Block(body) if !body.is_bounded())
             || matches!(self, Self::Tags(body) if !body.is_bounded())
             || matches!(self, Self::Ratings(body) if !body.is_bounded())
             || matches!(self, Self::Mirror(body) if !body.is_bounded())

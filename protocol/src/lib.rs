@@ -10,6 +10,7 @@
 
 pub mod approval;
 pub mod audit;
+pub mod belonging;
 pub mod car;
 pub mod caveats;
 pub mod charter;

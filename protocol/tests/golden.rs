@@ -198,6 +198,7 @@ fn later_forms() -> Vec<Vectors> {
         ("ratings-1.cbor.hex", "body with ratings: what, address, hex", community::ratings()),
         ("views-1.cbor.hex", "body of views: what, address, hex of the block", community::views()),
         ("list-count-1.cbor.hex", "body with the count of a list: what, address, hex", claims::list_counts()),
+        ("block-1.cbor.hex", "body of a block: what, address, hex of the block", claims::blocks()),
         ("origin-1.cbor.hex", "body of an origin: what, address, hex of the block", claims::origins()),
         ("claim-1.cbor.hex", "signed claim: what, address, hex of the block", claims::claims()),
         ("granted-1.cbor.hex", "signed grant: what, address, hex of the block", claims::grants()),

@@ -2,7 +2,7 @@
 
 use horahora_protocol::{
     Cid, Codec, Timestamp,
-    approval::{Ruling, Step, Subject, Verdict},
+    approval::{GroupBlock, Reach, Ruling, Step, Subject, Verdict},
     claim::{Claim, Granted},
     entry::{About, Body, Confirmation, Failure, Listed, Listing, Origin, Outcome, Rendered},
     manifest::Creator,
@@ -160,6 +160,23 @@ pub(crate) fn verdicts() -> Vec<Case> {
         body("refused", &Body::Verdict(of(Ruling::Refused, "転載です"))),
         body("open", &Body::Verdict(Verdict { subjects: vec![], ..of(Ruling::Open, "") })),
         body("to-be-shown", &Body::Verdict(Verdict { step: Step::Show, ..of(Ruling::Approved, "") })),
+    ]
+}
+
+pub(crate) fn blocks() -> Vec<Case> {
+    let subjects = vec![Subject::Video(video()), Subject::tag("切り抜き")];
+    let of = |reach, covers_earlier, reason: &str| {
+        Body::Block(GroupBlock {
+            v: 1,
+            subjects: subjects.clone(),
+            reason: reason.to_owned(),
+            reach,
+            covers_earlier,
+        })
+    };
+    vec![
+        body("does-not-belong", &of(Reach::Group, false, "")),
+        body("must-not-be-shown", &of(Reach::Everywhere, true, "letter of 3 May")),
     ]
 }
 

@@ -5,11 +5,8 @@ use axum::{
     extract::{Path, Query},
 };
 use horahora_archive::requests::Requests;
-use horahora_ledger::{
-    approval::VerdictRow,
-    feeds::{Feeds, membership},
-};
-use horahora_protocol::approval::Ruling;
+use horahora_ledger::feeds::{Feeds, membership};
+use horahora_protocol::{approval::Ruling, belonging::Vote};
 use horahora_user_actions::services::visibility::VisibleVideo;
 use horahora_web_services::{
     Service,
@@ -85,8 +82,8 @@ fn waiting(video: VisibleVideo, category: Option<String>) -> Waiting {
     }
 }
 
-impl From<VerdictRow> for Standing {
-    fn from(row: VerdictRow) -> Self {
+impl From<Vote> for Standing {
+    fn from(row: Vote) -> Self {
         Self {
             subject: row.subject,
             ruling: match row.ruling {

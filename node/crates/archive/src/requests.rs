@@ -26,7 +26,7 @@ use horahora_ledger::{
 };
 use horahora_protocol::{
     Cid, Codec,
-    approval::{Step, Verdict},
+    approval::{GroupBlock, Step, Subject, Verdict},
     codec,
     entry::{Body, Request},
     group::GroupId,
@@ -733,6 +733,24 @@ impl Requests {
     #[boxed]
     pub async fn judge(&self, group: GroupId, verdict: Verdict) -> Result<(), RequestError> {
         self.approver.judge(group, verdict).await
+    }
+
+    /// Removes any number of videos, creators and tags from a group.
+    ///
+    /// # Errors
+    /// As [`Self::judge`], and if this node is no admin of the group.
+    #[boxed]
+    pub async fn block(&self, group: GroupId, block: GroupBlock) -> Result<(), RequestError> {
+        self.approver.block(group, block).await
+    }
+
+    /// Ends the rejections of any number of subjects. A video that its creator or a tag rejects becomes an exception.
+    ///
+    /// # Errors
+    /// As [`Self::block`].
+    #[boxed]
+    pub async fn unblock(&self, group: GroupId, subjects: &[Subject]) -> Result<(), RequestError> {
+        self.approver.unblock(group, subjects).await
     }
 
     /// Returns the videos of a group that wait for approval.

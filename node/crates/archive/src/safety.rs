@@ -368,8 +368,9 @@ impl Census<'_> {
         };
         let current = versions.into_iter().zip(&facts).filter(|(_, one)| !is_over(one));
         let (versions, fates): (Vec<_>, Vec<_>) = current.map(|(copies, one)| (copies, one.fate)).unzip();
-        // No member reports its copy after the admins' takedown, so the video would look lost.
-        let is_taken_down = catalogue.measures().is_taken_down_by_admins(video)?;
+        // No member reports its copy after the admins' takedown, so the video would look lost. A blocked one needs no copies.
+        let is_taken_down = catalogue.measures().is_taken_down_by_admins(video)?
+            || catalogue.captures.blocked_since(video)?.is_some();
         let is_restoring = versions.iter().any(|copies| copies.is_only_encrypted()) && self.is_mounted(video);
         let lacks_audience = decisions::lacks_audience(self, video, &versions)?;
         Ok((!versions.is_empty()).then(|| Assessment {

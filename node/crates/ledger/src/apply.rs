@@ -65,9 +65,11 @@ impl Catalogue {
         let role = counting::role_of_stored(self, &view, entry, tx)?;
         match body {
             Body::Capture(_) | Body::Listing(_) if role.is_none() => Ok(()),
-            Body::Capture(_) | Body::Withdrawal(_) | Body::Recall(_) => {
-                publications::record(&self.store, entry, body, tx)
+            Body::Capture(capture) => {
+                publications::record(&self.store, entry, body, tx)?;
+                admission::update_visibility(self, tx, &capture.video)
             }
+            Body::Withdrawal(_) | Body::Recall(_) => publications::record(&self.store, entry, body, tx),
             Body::Listing(listing) => listings::apply_own(self, entry, listing, tx),
             Body::Profile(_)
             | Body::Rendition(_)
@@ -119,9 +121,9 @@ impl Catalogue {
                 self.apply_capture(view, entry, capture.clone(), tx)?;
                 publications::take_back_again(self, entry, capture, tx)?;
             }
-            (Body::Verdict(verdict), Some(role)) => {
-                self.approvals.apply(entry, role, verdict, tx)?;
-                admission::update_subjects(store, &self.approvals, verdict, tx)?;
+            (Body::Verdict(_) | Body::Block(_), Some(role)) => {
+                self.approvals.apply(entry, role, body, tx)?;
+                admission::update_subjects(self, body, tx)?;
                 self.events.emit(Event::Approvals);
             }
             (Body::Rendition(rendered), _) => renditions::apply(self, entry, rendered, tx)?,

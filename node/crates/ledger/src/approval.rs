@@ -1,50 +1,50 @@
-//! Approval before a video is fetched or shown: the verdicts of members on videos, creators and tags, and their effect
-//! on videos.
+//! The verdicts and blocks of a group's members on videos, creators and tags. The rule for their effect is
+//! [`horahora_protocol::belonging`]. `cases` gathers its facts, and `exclusions` stores its result for archived videos.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicU64, Ordering},
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use horahora_protocol::{
     NodeId, Timestamp, VideoId,
-    approval::{self, Approve, Rules, Ruling, Step, Subject, Verdict},
-    entry::Entry,
+    approval::{Approve, Reach, Rules, Ruling, Step, Subject},
+    belonging::{Belonging, History, Vote, approvals, decision},
+    entry::{Body, Entry},
     group::{GroupId, Role},
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::{
-        ApprovalHold, CAPTURES, CREATORS, CaptureRow, Code, VIDEOS, VideoRow, creator_key, subject_key,
-    },
+    tables::{ApprovalHold, Code, VIDEOS, VideoRow, subject_key},
 };
 use horahora_system::clock;
+use parking_lot::{Mutex, RwLock};
 
-use self::votes::{Vote, Votes};
+use self::{judged::Judged, votes::Votes};
 use super::groups::{Groups, View};
 
+mod cases;
+mod exclusions;
+mod history;
+mod judged;
 mod votes;
+
+pub use judged::normalised;
+pub use votes::subjects_of;
 
 /// Verdicts of members, under `group ‖ step and kind ‖ subject`.
 const VERDICTS: Table<Votes> = Table::named("verdicts");
+/// The values of `step and kind` for creators and tags.
+const CREATOR_AND_TAG_KINDS: [u8; 4] = [1, 2, 4, 5];
 
 /// The nodes that have written a verdict, under [`judge_key`].
 const JUDGES: Table<bool> = Table::named("verdicts");
 
-/// Maximum number of a creator's videos searched for one that the group already has.
-const CREATOR_VIDEOS: usize = 200;
-
-/// The verdict that is in effect for a subject.
-#[derive(Debug, Clone)]
-pub struct VerdictRow {
-    /// Video, creator or tag.
-    pub subject: Subject,
-    pub ruling: Ruling,
-    pub at: Timestamp,
-    /// Author of the verdict.
-    pub by: NodeId,
-    pub reason: String,
-}
+/// The history of each group, with the view from which it was read.
+type Histories = BTreeMap<GroupId, (Arc<View>, Arc<History>)>;
 
 /// Handle to the approvals of all groups. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -52,12 +52,26 @@ pub struct Approvals {
     store: Store,
     groups: Groups,
     revision: Arc<AtomicU64>,
+    judged: Arc<RwLock<Judged>>,
+    histories: Arc<Mutex<Histories>>,
 }
 
 impl Approvals {
-    #[must_use]
-    pub fn new(store: Store, groups: Groups) -> Self {
-        Self { store, groups, revision: Arc::default() }
+    pub fn open(store: Store, groups: Groups) -> Result<Self, StoreError> {
+        let mut judged = Judged::default();
+        for view in groups.all() {
+            let group = view.id.to_bytes();
+            if !store.scan(&VERDICTS, &group, None, 1)?.is_empty() {
+                judged.add_group(view.id);
+            }
+            for kind in CREATOR_AND_TAG_KINDS {
+                for (_, votes) in store.scan(&VERDICTS, &[&group[..], &[kind]].concat(), None, usize::MAX)? {
+                    judged.add(view.id, &votes.subject);
+                }
+            }
+        }
+        let judged = Arc::new(RwLock::new(judged));
+        Ok(Self { store, groups, revision: Arc::default(), judged, histories: Arc::default() })
     }
 
     #[must_use]
@@ -71,11 +85,17 @@ impl Approvals {
         self.revision.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn note_change(&self, view: &View) -> Result<(), StoreError> {
-        if view.group.rules_number > 0 || view.group.is_governed() || self.has_verdicts(&view.id)? {
+    pub(crate) fn note_change(&self, view: &View) {
+        if view.group.rules_number > 0 || view.group.is_governed() || self.judged.read().has_group(&view.id) {
             self.revision.fetch_add(1, Ordering::Relaxed);
         }
-        Ok(())
+    }
+
+    /// Whether any group has a verdict or a review. If not, the checks of single videos are skipped.
+    #[must_use]
+    pub fn may_exclude(&self) -> bool {
+        let has_verdicts = !self.judged.read().is_empty();
+        has_verdicts || self.groups.any(|view| view.group.rules.show != Approve::Never)
     }
 
     /// Whether a node has written a verdict in a group.
@@ -91,13 +111,20 @@ impl Approvals {
         subject: &Subject,
         role: Role,
     ) -> Result<Option<Timestamp>, StoreError> {
-        let found =
-            self.store.get(&VERDICTS, &subject_key(group, step, subject))?.zip(self.groups.get(group));
-        Ok(found.and_then(|(votes, view)| votes.counting(&view.group, role).map(|vote| vote.at).max()))
+        let votes = self.votes_in(group, step, subject)?.into_iter();
+        Ok(votes.filter(|vote| vote.is_admin || role < Role::Admin).map(|vote| vote.at).max())
     }
 
-    fn has_verdicts(&self, group: &GroupId) -> Result<bool, StoreError> {
-        Ok(!self.store.scan(&VERDICTS, &group.to_bytes(), None, 1)?.is_empty())
+    /// The rejection of exactly this subject that is in effect in a step.
+    pub fn rejection(
+        &self,
+        group: &GroupId,
+        step: Step,
+        subject: &Subject,
+    ) -> Result<Option<Vote>, StoreError> {
+        let Some(view) = self.groups.get(group) else { return Ok(None) };
+        let found = decision(&*self.history(&view)?, &self.votes_in(group, step, subject)?);
+        Ok(found.filter(|vote| vote.ruling == Ruling::Refused))
     }
 
     /// Reason why no group allows a video to be fetched now, as it will be once `batch` is written. The approval of one
@@ -108,7 +135,7 @@ impl Approvals {
             if self.groups.role(group) < Some(Role::Member) {
                 continue;
             }
-            match self.hold_in(batch, Step::Fetch, group, video)? {
+            match self.hold_of(&self.belonging(batch, Step::Fetch, group, video)?, Step::Fetch, group) {
                 None => return Ok(None),
                 // Prefer a group that may still approve.
                 Some(hold) if hold.code == Code::Approval => held = Some(hold),
@@ -118,116 +145,47 @@ impl Approvals {
         Ok(held)
     }
 
-    /// Whether any group requires approval before videos are shown.
-    #[must_use]
-    pub fn any_to_show(&self) -> bool {
-        self.groups.any(|view| view.group.rules.show != Approve::Never)
-    }
-
-    /// Reason why a captured video is not visible to everyone. `None` if one of the capture's groups shows it.
-    pub fn unseen(&self, batch: &Batch, video: &VideoRow) -> Result<Option<ApprovalHold>, StoreError> {
-        if let Some(hold) = crate::group_mirrors::hold(&self.store, batch, video, self.groups.me())? {
-            return Ok(Some(hold));
-        }
-        if video.manifest.is_none() || !self.any_to_show() {
-            return Ok(None);
-        }
-        let Some(row) = self.shown_capture(batch, video)? else { return Ok(None) };
-        let (mut held, mut free) = (None, false);
-        for group in &row.groups {
-            if row.started < self.rules(group).show_since {
-                free = true;
-                continue;
-            }
-            match self.hold_in(batch, Step::Show, group, video)? {
-                None => free = true,
-                // A rejection by one group also applies if the video is requested in another one.
-                Some(hold) if hold.code == Code::Disapproved => return Ok(Some(hold)),
-                Some(hold) => _ = held.get_or_insert(hold),
-            }
-        }
-        Ok(held.filter(|_| !free))
-    }
-
-    /// Whether captures of these groups need approval before they are shown. Until then only moderators see them.
-    #[must_use]
-    pub fn shows_later(&self, groups: &[GroupId]) -> bool {
-        !groups.is_empty() && groups.iter().all(|group| self.rules(group).show != Approve::Never)
-    }
-
-    /// The reason why one group does not show a video: it was rejected in either step, or waits for approval. `started` is the
-    /// time of the group's first capture.
-    pub(crate) fn withholds(
-        &self,
-        group: &GroupId,
-        video: &VideoRow,
-        started: Option<Timestamp>,
-    ) -> Result<Option<Code>, StoreError> {
-        let batch = Batch::default();
-        let rules = self.rules(group);
-        // The group itself keeps showing what it has archived, so one member must not hide that on all its mirrors.
-        if self.has_verdicts(group)?
-            && matches!(self.verdict(&batch, Step::Fetch, group, video)?.0, Some((Ruling::Refused, _)))
-            && (!self.groups.get(group).is_some_and(|view| view.group.is_governed())
-                || self.is_ruled_by_admins(&batch, Step::Fetch, group, video)?)
-        {
-            return Ok(Some(Code::Disapproved));
-        }
-        if rules.show == Approve::Never || started.is_some_and(|started| started < rules.show_since) {
-            return Ok(None);
-        }
-        Ok(self.hold_in(&batch, Step::Show, group, video)?.map(|hold| hold.code))
-    }
-
-    fn hold_in(
-        &self,
-        batch: &Batch,
-        step: Step,
-        group: &GroupId,
-        video: &VideoRow,
-    ) -> Result<Option<ApprovalHold>, StoreError> {
-        let rules = self.rules(group);
-        let approve = rules.at(step);
-        let (rulings, approvals) = self.verdict(batch, step, group, video)?;
-        match rulings {
-            Some((Ruling::Refused, why)) => {
-                let why = if why.is_empty() { String::new() } else { format!(" ({why})") };
-                let reason = if self.is_ruled_by_admins(batch, step, group, video)? {
-                    format!("An admin of the group rejected this video.{why}")
-                } else {
-                    format!("A member of the group rejected this video.{why}")
+    /// The state of a video as a reason for people.
+    fn hold_of(&self, belonging: &Belonging, step: Step, group: &GroupId) -> Option<ApprovalHold> {
+        match belonging {
+            Belonging::Belongs { .. } => None,
+            Belonging::Rejected(Vote { is_admin, reach, reason, .. }) => {
+                let sentence = match (reach, is_admin) {
+                    (Reach::Group, _) => "This video does not belong in the group.",
+                    (Reach::Everywhere, true) => "An admin of the group rejected this video.",
+                    (Reach::Everywhere, false) => "A member of the group rejected this video.",
                 };
-                return Ok(Some(ApprovalHold { code: Code::Disapproved, reason }));
+                let reason =
+                    if reason.is_empty() { sentence.to_owned() } else { format!("{sentence} ({reason})") };
+                Some(ApprovalHold { code: Code::Disapproved, reason })
             }
-            Some((Ruling::Approved, _)) => return Ok(None),
-            Some((Ruling::Open, _)) | None => {}
+            Belonging::Waits { approvals } => {
+                let reason = match (self.needed(group), self.rules(group).at(step)) {
+                    (1, Approve::NewCreators) => {
+                        "Waiting for approval by a member: the group has no videos by this creator yet."
+                            .to_owned()
+                    }
+                    (1, Approve::Never | Approve::Always) => "Waiting for approval by a member.".to_owned(),
+                    (needed, _) => format!("Waiting for approval: {approvals} of {needed} approvals."),
+                };
+                Some(ApprovalHold { code: Code::Approval, reason })
+            }
         }
-        let free = match approve {
-            Approve::Never => true,
-            Approve::NewCreators => self.knows_creator(batch, step, group, video)?,
-            Approve::Always => false,
-        };
-        let reason = match (self.needed(group), approve) {
-            (1, Approve::NewCreators) => {
-                "Waiting for approval by a member: the group has no videos by this creator yet.".to_owned()
-            }
-            (1, Approve::Never | Approve::Always) => "Waiting for approval by a member.".to_owned(),
-            (needed, _) => format!("Waiting for approval: {approvals} of {needed} approvals."),
-        };
-        Ok((!free).then_some(ApprovalHold { code: Code::Approval, reason }))
     }
 
-    /// Whether a rejection by this node counts in a group.
+    /// Whether a rejection by this node counts in a group. Where the admins govern, the verdicts of other members count only in
+    /// a step that needs approvals.
     #[must_use]
     pub fn may_reject(&self, group: &GroupId, step: Step) -> bool {
-        self.members_judge(group, step)
-            || self.groups.get(group).is_some_and(|view| governs(&view, &self.groups.me()))
+        let is_asked =
+            |view: Arc<View>| !view.group.is_governed() || view.group.rules.at(step) != Approve::Never;
+        self.groups.get(group).is_none_or(is_asked) || self.may_block(group)
     }
 
-    /// Where the admins govern, the verdicts of other members count only in a step that needs approvals.
-    fn members_judge(&self, group: &GroupId, step: Step) -> bool {
-        let view = self.groups.get(group);
-        view.is_none_or(|view| !view.group.is_governed() || view.group.rules.at(step) != Approve::Never)
+    /// Whether this node is an admin of a group. Only the rejections of admins hide videos that the group has shown.
+    #[must_use]
+    pub fn may_block(&self, group: &GroupId) -> bool {
+        self.groups.get(group).is_some_and(|view| view.admins().any(|admin| *admin == self.groups.me()))
     }
 
     /// Number of members of a group that must approve.
@@ -239,126 +197,25 @@ impl Approvals {
         })
     }
 
-    fn shown_capture(&self, batch: &Batch, video: &VideoRow) -> Result<Option<CaptureRow>, StoreError> {
-        let Some(capture) = video.capture else { return Ok(None) };
-        self.store.get_after(batch, &CAPTURES, &capture.to_bytes())
-    }
-
-    /// Whether a group had the video before it required approval for showing videos.
-    fn was_shown(&self, batch: &Batch, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
-        let row = self.shown_capture(batch, video)?;
-        let since = self.rules(group).show_since;
-        Ok(row.is_some_and(|row| row.groups.contains(group) && row.started < since))
-    }
-
-    /// The verdicts on a video, its creator and its tags.
-    fn rows(
-        &self,
-        batch: &Batch,
-        step: Step,
-        group: &GroupId,
-        video: &VideoRow,
-    ) -> Result<Vec<Votes>, StoreError> {
-        let mut rows = Vec::new();
-        for subject in Subject::of(&video.id, video.creator_id.as_deref(), &video.tags) {
-            rows.extend(self.store.get_after(batch, &VERDICTS, &subject_key(group, step, &subject))?);
-        }
-        Ok(rows)
-    }
-
-    fn is_ruled_by_admins(
-        &self,
-        batch: &Batch,
-        step: Step,
-        group: &GroupId,
-        video: &VideoRow,
-    ) -> Result<bool, StoreError> {
-        let Some(view) = self.groups.get(group) else { return Ok(false) };
-        Ok(self.rows(batch, step, group, video)?.iter().any(|votes| votes.of_admins(&view.group).is_some()))
-    }
-
     /// Number of members of a group that approve the video itself.
     pub fn approvals(&self, group: &GroupId, step: Step, video: &VideoId) -> Result<usize, StoreError> {
-        let key = subject_key(group, step, &Subject::Video(video.clone()));
-        let found = self.store.get(&VERDICTS, &key)?.zip(self.groups.get(group));
-        Ok(found.map_or(0, |(votes, view)| votes.approvals(&view.group)))
+        Ok(approvals(&self.votes_in(group, step, &Subject::Video(video.clone()))?))
     }
 
-    /// Verdict of a group on a video with its reason, and the highest number of approvals.
-    fn verdict(
-        &self,
-        batch: &Batch,
-        step: Step,
-        group: &GroupId,
-        video: &VideoRow,
-    ) -> Result<(Option<(Ruling, String)>, usize), StoreError> {
-        let mut rulings = Vec::new();
-        let mut approvals = 0;
-        let needed = self.needed(group);
-        let Some(view) = self.groups.get(group) else { return Ok((None, 0)) };
-        let rows = self.rows(batch, step, group, video)?;
-        // A member's verdict on a video must not overrule an admin's verdict on its tag.
-        let is_ruled = rows.iter().any(|votes| votes.of_admins(&view.group).is_some())
-            || !self.members_judge(group, step);
-        for votes in &rows {
-            let approved = votes.approvals(&view.group);
-            approvals = approvals.max(approved);
-            let latest = if is_ruled { votes.of_admins(&view.group) } else { votes.latest(&view.group) };
-            // Approvals have no effect until there are enough of them.
-            let decisive = latest.filter(|vote| vote.ruling != Ruling::Approved || approved >= needed);
-            rulings.extend(decisive.map(|vote| (votes.subject.clone(), vote.ruling, vote.reason.clone())));
-        }
-        Ok((approval::counts(rulings), approvals))
-    }
-
-    /// Whether a group already has or has approved another video by the same creator.
-    fn knows_creator(
-        &self,
-        batch: &Batch,
-        step: Step,
-        group: &GroupId,
-        video: &VideoRow,
-    ) -> Result<bool, StoreError> {
-        let Some(creator) = &video.creator_id else { return Ok(false) };
-        let prefix = creator_key(video.id.site(), creator);
-        for (_, id) in self.store.scan(&CREATORS, &prefix, None, CREATOR_VIDEOS)? {
-            let row: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
-            let Some(row) = row.filter(|row| row.id != video.id) else { continue };
-            let key = subject_key(group, step, &Subject::Video(row.id.clone()));
-            let votes = self.store.get_after(batch, &VERDICTS, &key)?;
-            let there = match step {
-                Step::Fetch => row.groups.contains(group) && row.manifest.is_some(),
-                Step::Show => self.was_shown(batch, group, &row)?,
-            };
-            let approved = votes.zip(self.groups.get(group)).is_some_and(|(votes, view)| {
-                votes.latest(&view.group).is_some_and(|vote| vote.ruling == Ruling::Approved)
-                    && votes.approvals(&view.group) >= self.needed(group)
-            });
-            if there || approved {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
-    /// Adds a verdict whose entry counts with this role to the batch.
+    /// Adds a verdict or a block whose entry counts with this role to the batch.
     pub(crate) fn apply(
         &self,
         entry: &Entry,
         role: Role,
-        verdict: &Verdict,
+        body: &Body,
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
-        let vote = Vote {
-            by: entry.node,
-            role,
-            at: entry.at,
-            ruling: verdict.ruling,
-            reason: verdict.reason.clone(),
-        };
+        let Some(vote) = votes::Vote::of(entry, role, body) else { return Ok(()) };
         batch.put(&JUDGES, &judge_key(&entry.group, &entry.node), &true);
-        for subject in &verdict.subjects {
-            let key = subject_key(&entry.group, verdict.step, subject);
+        let (step, subjects) = subjects_of(body);
+        for subject in subjects {
+            self.judged.write().add(entry.group, subject);
+            let key = subject_key(&entry.group, step, subject);
             let mut votes =
                 self.store.get_after(batch, &VERDICTS, &key)?.unwrap_or_else(|| Votes::new(subject.clone()));
             votes.add(&vote);
@@ -367,15 +224,11 @@ impl Approvals {
         Ok(())
     }
 
-    /// Removes all verdicts of an entry's writer on its subjects. Those that still count are applied again afterwards.
-    pub(crate) fn forget(
-        &self,
-        entry: &Entry,
-        verdict: &Verdict,
-        batch: &mut Batch,
-    ) -> Result<(), StoreError> {
-        for subject in &verdict.subjects {
-            let key = subject_key(&entry.group, verdict.step, subject);
+    /// Removes all votes of an entry's writer on its subjects. Those that still count are applied again afterwards.
+    pub(crate) fn forget(&self, entry: &Entry, body: &Body, batch: &mut Batch) -> Result<(), StoreError> {
+        let (step, subjects) = subjects_of(body);
+        for subject in subjects {
+            let key = subject_key(&entry.group, step, subject);
             if let Some(mut votes) = self.store.get_after(batch, &VERDICTS, &key)? {
                 votes.remove(&entry.node);
                 batch.put(&VERDICTS, &key, &votes);
@@ -384,37 +237,51 @@ impl Approvals {
         Ok(())
     }
 
-    /// The time of the latest verdict on any of these subjects.
-    pub(crate) fn latest_time(
-        &self,
-        group: &GroupId,
-        verdict: &Verdict,
-    ) -> Result<Option<Timestamp>, StoreError> {
-        let mut latest = None;
-        for subject in &verdict.subjects {
-            let votes = self.store.get(&VERDICTS, &subject_key(group, verdict.step, subject))?;
-            latest = votes.and_then(|votes| votes.latest_time()).max(latest);
+    /// The time of the latest vote or change of the rules that a new verdict or block must follow.
+    pub(crate) fn latest_time(&self, group: &GroupId, body: &Body) -> Result<Option<Timestamp>, StoreError> {
+        let (batch, mut subjects) = (Batch::default(), subjects_of(body).1.to_vec());
+        for subject in subjects_of(body).1 {
+            if let Subject::Video(id) = subject
+                && let Some(video) = self.store.get(&VIDEOS, id.as_str().as_bytes())?
+            {
+                subjects.extend(self.subjects(&batch, group, &video)?);
+            }
+        }
+        let mut latest = self
+            .groups
+            .get(group)
+            .map(|view| self.history(&view))
+            .transpose()?
+            .map(|all| all.current().since);
+        for subject in &subjects {
+            let spellings = self.judged.read().spellings(group, subject);
+            for (spelling, step) in spellings.iter().flat_map(|one| [(one, Step::Fetch), (one, Step::Show)]) {
+                let votes = self.store.get(&VERDICTS, &subject_key(group, step, spelling))?;
+                latest = votes.and_then(|votes| votes.latest_time()).max(latest);
+            }
         }
         Ok(latest)
     }
 
     /// Current verdicts of a group on creators and tags, and its rejected videos, up to `limit` of each, newest first.
-    pub fn standing(&self, group: &GroupId, step: Step, limit: usize) -> Result<Vec<VerdictRow>, StoreError> {
-        let about = |key: &[u8]| match key.get(group.to_bytes().len()) {
-            Some(3..) => Step::Show,
-            Some(_) | None => Step::Fetch,
-        };
-        let rows = self.store.scan(&VERDICTS, &group.to_bytes(), None, usize::MAX)?;
-        let rows = rows.into_iter().filter(|(key, _)| about(key) == step);
-        let members_judge = self.members_judge(group, step);
+    pub fn standing(&self, group: &GroupId, step: Step, limit: usize) -> Result<Vec<Vote>, StoreError> {
         let Some(view) = self.groups.get(group) else { return Ok(Vec::new()) };
-        let in_effect = |votes: Votes| {
-            let of_members = || votes.latest(&view.group).filter(|_| members_judge);
-            let Vote { ruling, at, by, reason, .. } =
-                votes.of_admins(&view.group).or_else(of_members)?.clone();
-            Some(VerdictRow { subject: votes.subject, ruling, at: at.min(clock::now()), by, reason })
+        let (history, mut by_subject) = (self.history(&view)?, BTreeMap::<_, Vec<_>>::new());
+        let kinds = match step {
+            Step::Fetch => 0..3_u8,
+            Step::Show => 3..6,
         };
-        let mut rows: Vec<VerdictRow> = rows.filter_map(|(_, votes)| in_effect(votes)).collect();
+        for kind in kinds {
+            let prefix = [&group.to_bytes()[..], &[kind]].concat();
+            for (_, votes) in self.store.scan(&VERDICTS, &prefix, None, usize::MAX)? {
+                by_subject
+                    .entry(normalised(&votes.subject))
+                    .or_default()
+                    .extend(votes.counting(&view.group, step));
+            }
+        }
+        let mut rows: Vec<_> = by_subject.values().filter_map(|votes| decision(&history, votes)).collect();
+        rows.iter_mut().for_each(|row| row.at = row.at.min(clock::now()));
         rows.sort_by_key(|row| std::cmp::Reverse(row.at));
         let mut videos = 0;
         let mut others = 0;
@@ -429,14 +296,26 @@ impl Approvals {
         });
         Ok(rows)
     }
+
+    fn votes_in(&self, group: &GroupId, step: Step, subject: &Subject) -> Result<Vec<Vote>, StoreError> {
+        let Some(view) = self.groups.get(group) else { return Ok(Vec::new()) };
+        let mut votes = self.votes(&Batch::default(), &view, subject)?;
+        votes.retain(|vote| vote.step == step);
+        Ok(votes)
+    }
+
+    fn history(&self, view: &Arc<View>) -> Result<Arc<History>, StoreError> {
+        // Each change of a group replaces its view.
+        if let Some((_, known)) = self.histories.lock().get(&view.id).filter(|(of, _)| Arc::ptr_eq(of, view))
+        {
+            return Ok(known.clone());
+        }
+        let history = Arc::new(history::read(&self.store, view)?);
+        self.histories.lock().insert(view.id, (view.clone(), history.clone()));
+        Ok(history)
+    }
 }
 
 fn judge_key(group: &GroupId, node: &NodeId) -> Vec<u8> {
     [b"judge/".as_slice(), &group.to_bytes(), node.public_key()].concat()
-}
-
-fn governs(view: &View, node: &NodeId) -> bool {
-    view.group.is_governed()
-        && view.group.role(node) == Some(Role::Admin)
-        && !view.group.forks.contains_key(node)
 }

@@ -142,7 +142,7 @@ impl Catalogue {
         let events = Events::default();
         let dht = DhtAnnouncer::default();
         let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
-        let approvals = Approvals::new(store.clone(), groups.clone());
+        let approvals = Approvals::open(store.clone(), groups.clone())?;
         let measures = EffectiveMeasures::open(store.clone(), groups.clone(), me)?;
         let copies = Copies::open(store.clone(), me)?;
         let captures = Captures {
@@ -195,7 +195,7 @@ impl Catalogue {
         for view in catalogue.groups.all() {
             unless_damaged(counting::settle(&catalogue, &view.id))?;
         }
-        unless_damaged(crate::ratings::apply_stored(&catalogue))?;
+        unless_damaged(upgrade::apply_new_kinds(&catalogue))?;
         unless_damaged(crate::apply::listings::mark_lists(&catalogue.store.derived()))?;
         if is_upgrade {
             catalogue.measures.refresh()?;

@@ -53,7 +53,7 @@ const MEMBER_KINDS: [&str; 15] = [
     "ratings",
 ];
 /// The same for the kinds that have a further effect from an admin. The remaining kinds need no role.
-const ADMIN_KINDS: [&str; 6] = ["verdict", "adult-mark", "removal", "viewers", "handover", "mirror"];
+const ADMIN_KINDS: [&str; 7] = ["verdict", "block", "adult-mark", "removal", "viewers", "handover", "mirror"];
 /// Kinds of entries with downloads, videos or posts.
 const CONTENT_KINDS: [&str; 6] = ["request", "request-change", "listing", "capture", "said", "views"];
 
@@ -178,7 +178,8 @@ pub(crate) fn settle(catalogue: &Catalogue, group: &GroupId) -> Result<(), Store
     changed.iter().for_each(|changed| tx.put(&RIGHTS, &feed_key(&changed.feed), &changed.after));
     store.drop_unchanged(&mut tx)?;
     tx.commit()?;
-    catalogue.approvals.note_change(&view)
+    catalogue.approvals.note_change(&view);
+    Ok(())
 }
 
 /// Removes the records of a group.
@@ -226,6 +227,10 @@ fn undo_lost(
     }
     // The rest is one transaction. Otherwise a video would be free between the undoing of a verdict and the return of an earlier one.
     let mut kinds: BTreeSet<_> = overwriting.iter().map(|stored| stored.body.kind()).collect();
+    // Undoing one of these removes both from their subjects.
+    if kinds.contains("verdict") || kinds.contains("block") {
+        kinds.extend(["verdict", "block"]);
+    }
     kinds.extend((!captures.is_empty()).then_some("capture"));
     if kinds.is_empty() {
         return Ok(());

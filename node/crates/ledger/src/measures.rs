@@ -266,13 +266,19 @@ impl EffectiveMeasures {
         Ok(if is_overruled || action(&of_admins) > action(&local) { of_admins } else { local })
     }
 
-    /// The groups of a capture whose admins have not decided `closing` or a stronger action against it.
+    /// The groups of a capture whose admins have not decided `closing` or a stronger action against it. A rejection or a missing
+    /// approval counts as hiding, and can leave the capture to the local group.
     #[must_use]
     pub fn open_groups(&self, video: &VideoRow, capture: &CaptureRow, closing: Action) -> Vec<GroupId> {
         let maker = Some(capture.by.unwrap_or(self.me));
         let is_open =
             |group: &GroupId| self.binding(group, video, maker).is_none_or(|found| found.action < closing);
-        capture.groups.iter().copied().filter(is_open).collect()
+        let open = capture.groups.iter().copied().filter(is_open);
+        open.filter_map(|group| match video.exclusion(&group).filter(|_| closing == Action::Hide) {
+            Some(exclusion) => (exclusion.stays_at_home && capture.by.is_none()).then(|| self.groups.local()),
+            None => Some(group),
+        })
+        .collect()
     }
 
     fn shown(&self, video: &VideoRow) -> Result<Option<CaptureRow>, StoreError> {

@@ -1,9 +1,14 @@
 //! The objections of a group to one of its videos. Nodes that only follow the group reach the same result as its members.
 
-use horahora_protocol::{group::GroupId, moderation::Action};
+use horahora_protocol::{
+    approval::{Reach, Step},
+    belonging::{Belonging, Vote},
+    group::GroupId,
+    moderation::Action,
+};
 use horahora_storage::{
-    db::StoreError,
-    tables::{Code, VideoRow},
+    db::{Batch, StoreError},
+    tables::VideoRow,
 };
 
 use crate::catalogue::Catalogue;
@@ -12,6 +17,8 @@ use crate::catalogue::Catalogue;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Objection {
     Unapproved,
+    /// It does not belong in that group. Mirrors keep showing their copies.
+    Unwanted,
     Rejected,
     Hidden,
     TakenDown,
@@ -31,13 +38,23 @@ pub fn objection(
     };
     // A measure against a node spares the captures of the others.
     let weakest = captures.iter().map(|(_, row)| action(Some(row.by.unwrap_or(catalogue.me())))).min();
-    let started = captures.iter().map(|(_, row)| row.started).min();
     Ok(match weakest.unwrap_or_else(|| action(None)) {
         Action::TakeDown => Some(Objection::TakenDown),
         Action::Hide => Some(Objection::Hidden),
-        Action::Lift => catalogue.approvals().withholds(group, video, started)?.map(|code| match code {
-            Code::Disapproved => Objection::Rejected,
-            _ => Objection::Unapproved,
-        }),
+        Action::Lift => match catalogue.approvals().belonging(&Batch::default(), Step::Show, group, video)? {
+            Belonging::Belongs { .. } => None,
+            Belonging::Waits { .. } => Some(Objection::Unapproved),
+            Belonging::Rejected(Vote { reach: Reach::Group, .. }) => Some(Objection::Unwanted),
+            Belonging::Rejected(Vote { reach: Reach::Everywhere, .. }) => Some(Objection::Rejected),
+        },
     })
+}
+
+/// The objection of a group that also hides the copies of its mirrors.
+pub fn objection_for_mirrors(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    video: &VideoRow,
+) -> Result<Option<Objection>, StoreError> {
+    Ok(objection(catalogue, group, video)?.filter(|found| *found != Objection::Unwanted))
 }

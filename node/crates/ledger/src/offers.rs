@@ -12,6 +12,7 @@ use horahora_storage::db::StoreError;
 use crate::{
     catalogue::Catalogue,
     source_rules::{is_held_beside, may_withhold, withheld_capture},
+    viewing::may_close_groups,
 };
 
 /// The subject of another node's request.
@@ -59,7 +60,7 @@ fn reads_any(catalogue: &Catalogue, node: &NodeId, groups: &[GroupId]) -> bool {
 
 fn reads_capture(catalogue: &Catalogue, node: &NodeId, capture: &Cid) -> bool {
     let Ok(Some(row)) = catalogue.captures.row(capture) else { return false };
-    if row.groups.is_empty() || !catalogue.measures().admins().any_binding() {
+    if row.groups.is_empty() || !may_close_groups(catalogue) {
         return reads_any(catalogue, node, &row.groups);
     }
     let Ok(Some(video)) = catalogue.video(&row.video) else { return false };

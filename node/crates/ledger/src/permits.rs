@@ -19,6 +19,7 @@ use horahora_system::secrets::has_secret;
 use crate::{
     adult_marks,
     apply::{publications, requests},
+    approval::subjects_of,
     audiences::{self, Standing},
     catalogue::Catalogue,
     feeds::FeedsError,
@@ -148,10 +149,12 @@ fn is_permitted(catalogue: &Catalogue, group: &GroupId, body: &Body) -> Result<b
             });
         }
         // Admins judge any video or creator of a site, whether this node has it or not. Only an upload would reveal something.
-        Body::Verdict(verdict) => uploads(verdict.subjects.iter().filter_map(|subject| match subject {
-            Subject::Video(video) => Some(video),
-            Subject::Creator { .. } | Subject::Tag(_) => None,
-        })),
+        Body::Verdict(_) | Body::Block(_) => {
+            uploads(subjects_of(body).1.iter().filter_map(|subject| match subject {
+                Subject::Video(video) => Some(video),
+                Subject::Creator { .. } | Subject::Tag(_) => None,
+            }))
+        }
         Body::Measure(measure) => match &measure.target {
             Target::Video(video) if measure.action != Action::Lift => uploads([video].into_iter()),
             _ => Vec::new(),

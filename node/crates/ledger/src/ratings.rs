@@ -3,9 +3,7 @@
 //!
 //! `announcements` writes the entries with the ratings that this node has read.
 
-use horahora_protocol::{
-    Cid, NodeId, VideoId, entry::Entry, group::GroupId, moderation::Ratings, request::ListCount,
-};
+use horahora_protocol::{Cid, NodeId, VideoId, entry::Entry, group::GroupId, moderation::Ratings};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{CAPTURES, VIDEOS},
@@ -13,18 +11,12 @@ use horahora_storage::{
 use horahora_system::read_text;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    catalogue::{Catalogue, Transaction, site_counts},
-    counting, stored_entries,
-};
+use crate::catalogue::site_counts;
 
 pub mod announcements;
 
 /// Under the captures' IDs. A rating can arrive before its capture.
 pub(crate) const RATINGS: Table<Vec<Statement>> = Table::named("ratings");
-/// Has a row under [`READ_KEY`] once the entries that an earlier version has stored were applied.
-const READ: Table<bool> = Table::named("counted_feeds");
-const READ_KEY: &[u8] = b"ratings-read";
 const ADULT_AGE: f64 = 18.0;
 
 /// The rating that one member has announced for a capture in one group.
@@ -97,28 +89,6 @@ pub(crate) fn undo(
         batch.put(&RATINGS, &key, &statements);
     }
     Ok(())
-}
-
-/// Applies the ratings, counts of lists and failures that an earlier version has only stored. The next start repeats an
-/// interrupted call.
-pub(crate) fn apply_stored(catalogue: &Catalogue) -> Result<(), StoreError> {
-    let store = &catalogue.store.derived();
-    if store.get(&READ, READ_KEY)?.is_some() {
-        return Ok(());
-    }
-    let is_new_kind =
-        |entry: &Entry| [Ratings::KIND, ListCount::KIND, "failure"].contains(&entry.kind.as_str());
-    let mut tx = Transaction::begin(store);
-    for view in catalogue.groups().all() {
-        for stored in stored_entries::read(store, view.id.to_bytes(), None, &is_new_kind) {
-            let stored = stored?;
-            let role = counting::role_of_stored(catalogue, &view, &stored.entry, &mut tx)?;
-            catalogue.apply_stored(&view, &stored, role, &mut tx)?;
-            tx.commit_if_full()?;
-        }
-    }
-    tx.put(&READ, READ_KEY, &true);
-    tx.commit()
 }
 
 /// Uploads come from no site, so only a mark makes them adult.

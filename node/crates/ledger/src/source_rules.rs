@@ -17,7 +17,7 @@ use crate::{
         selection::is_held,
     },
     losses,
-    objections::{Objection, objection},
+    objections::{Objection, objection, objection_for_mirrors},
 };
 
 /// The reason why a video must not be copied from its source.
@@ -113,7 +113,7 @@ pub fn withheld_capture(
         && !is_requested(&catalogue.store, &copy.group, video)?
     {
         for group in [terms.source, copy.adoption.original.group] {
-            strongest = strongest.max(objection(catalogue, &group, video)?);
+            strongest = strongest.max(objection_for_mirrors(catalogue, &group, video)?);
         }
     }
     Ok(strongest)

@@ -3,7 +3,7 @@
 
 use horahora_protocol::{
     Cid, Codec, NodeId, VideoId,
-    approval::{Subject, Verdict},
+    approval::{Ruling, Subject, Verdict},
     community::Views,
     entry::{Body, Listing, kind_of},
     feed::FeedId,
@@ -55,7 +55,7 @@ impl<'a> Withdrawn<'a> {
     /// The part of a body that is about other subjects, if the body also names a withdrawn video.
     pub(crate) fn rest_of(&self, body: &Body) -> Result<Option<Body>, StoreError> {
         Ok(match body {
-            Body::Verdict(verdict) => self
+            Body::Verdict(verdict) if verdict.ruling == Ruling::Approved => self
                 .others(&verdict.subjects, video_of)?
                 .map(|subjects| Body::Verdict(Verdict { subjects, ..verdict.clone() })),
             // A list of parts has the title of its video.
@@ -133,7 +133,10 @@ impl<'a> Withdrawn<'a> {
                 return Ok(video.map_or(Ok(false), |video| self.has_video(&video))?
                     || request.map_or(Ok(false), |request| self.has_request(&request))?);
             }
-            Body::Verdict(verdict) => verdict.subjects.iter().filter_map(video_of).collect(),
+            // Rejections and their ends reach later members too, because another member can bring the same video.
+            Body::Verdict(verdict) if verdict.ruling == Ruling::Approved => {
+                verdict.subjects.iter().filter_map(video_of).collect()
+            }
             _ => Vec::new(),
         };
         videos.into_iter().try_fold(false, |found, video| Ok(found || self.has_video(video)?))

@@ -6,12 +6,12 @@ use bytes::Bytes;
 use horahora_accounts::Rank;
 use horahora_archive::requests::{Filter, Queue, Requests};
 use horahora_ledger::{
-    approval::VerdictRow,
     feeds::Feeds,
     groups::{Groups, View},
 };
 use horahora_protocol::{
     approval::{Approve, Rules, Ruling, Step, Subject},
+    belonging::Vote,
     group::{GroupId, Role},
 };
 use horahora_system::secrets;
@@ -320,7 +320,7 @@ fn standing_row(
     name_service: &Names,
     visibility: &VisibilityRules,
     viewer: Viewer,
-    row: &VerdictRow,
+    row: &Vote,
 ) -> StandingRow {
     let (name, value, what) = match &row.subject {
         Subject::Video(id) => {

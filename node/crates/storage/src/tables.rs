@@ -38,8 +38,8 @@ pub use uploads::{UPLOADS, UploadMetadata, UploadRow, UploadStatus};
 pub use version_tag::VersionTag;
 
 pub use videos::{
-    ACCEPTED, ApprovalHold, CaptureRow, DROPPED, DroppedRow, Holding, ManifestRow, ManifestSummary,
-    SHARED_VIDEOS, STORAGE_CHECKS, SegmentRow, VideoRow,
+    ACCEPTED, ApprovalHold, CaptureRow, DROPPED, DroppedRow, Exclusion, Holding, ManifestRow,
+    ManifestSummary, SHARED_VIDEOS, STORAGE_CHECKS, SegmentRow, VideoRow,
 };
 
 /// This node's feed in its own first group.

@@ -169,7 +169,7 @@ impl Takeovers {
         if is_allowed { Ok(mirror) } else { Err(TakeoverError::NoConsent) }
     }
 
-    /// Each restriction follows its exceptions, and the subscriptions come last. So no member ever lists a video before it knows
+    /// The subscriptions come last, so no member ever lists a video before it knows
     /// the decisions about it.
     #[boxed]
     async fn write(&self, group: GroupId, source: GroupId, takeover: &Takeover) -> Result<(), TakeoverError> {
@@ -178,6 +178,10 @@ impl Takeovers {
         store.put(&PENDING_TAKEOVERS, &pending, &(group, source))?;
         store.durable().await?;
         tracing::info!(%group, %source, "started the takeover of a mirrored group");
+        // A block overrides the approvals before it.
+        for block in &takeover.blocks {
+            self.requests.block(group, block.clone()).await?;
+        }
         for verdict in &takeover.verdicts {
             self.requests.judge(group, verdict.clone()).await?;
         }

@@ -4,22 +4,24 @@ use std::collections::BTreeMap;
 
 use horahora_ledger::{
     apply::admission,
-    approval::Approvals,
+    approval::{Approvals, subjects_of},
     catalogue::Catalogue,
     events::{Event, Events},
     feeds::{AppliedEntry, Feeds},
 };
 use horahora_protocol::{
     Timestamp, VideoId,
-    approval::{Approve, Ruling, Step, Subject, Verdict},
+    approval::{Approve, GroupBlock, Ruling, Step, Subject, Verdict},
+    belonging::Belonging,
     entry::Body,
     group::GroupId,
+    limits,
     step_limit::StepLimit,
 };
 use horahora_sources::of_link;
 use horahora_storage::{
-    db::{Store, StoreError, blocking_wait, if_readable},
-    tables::{CAPTURES, CaptureRow, Code, JobKey, Lane, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
+    db::{Batch, Store, StoreError, blocking_wait, if_readable},
+    tables::{Code, JobKey, Lane, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
 };
 use horahora_system::{
     tasks::{Tasks, spawn_blocking},
@@ -32,6 +34,8 @@ use crate::jobs::{Deps, Jobs};
 
 /// Rows per database read.
 const PAGE: StepLimit = StepLimit::new("approval queue page", 200, 1..=5);
+/// Number of subjects in one entry of a block, or of its end.
+const SUBJECTS_PER_ENTRY: StepLimit = StepLimit::new("subjects of a block", limits::SUBJECTS, 1..=3);
 /// Maximum number of creators, and of tags, in a queue's overview.
 const MAX_COUNTED: usize = 30;
 
@@ -142,13 +146,83 @@ impl Approver {
         if verdict.ruling == Ruling::Refused && !self.approvals.may_reject(&group, verdict.step) {
             return Err(RequestError::AdminsOnly);
         }
-        for subjects in self.split(&verdict.subjects)? {
-            self.feeds
-                .publish(&[group], Body::Verdict(Verdict { subjects, ..verdict.clone() }), |_, _| ())
-                .await?;
+        let mut verdicts = self.liftings(&group, &verdict)?;
+        let parts = self.split(&verdict.subjects)?.into_iter();
+        verdicts.extend(parts.map(|subjects| Verdict { subjects, ..verdict.clone() }));
+        self.publish(group, verdicts.into_iter().map(Body::Verdict).collect()).await
+    }
+
+    /// Removes any number of videos, creators and tags from a group.
+    pub(super) async fn block(&self, group: GroupId, block: GroupBlock) -> Result<(), RequestError> {
+        let parts = block.subjects.chunks(SUBJECTS_PER_ENTRY.get());
+        let parts: Vec<_> = parts
+            .map(|part| GroupBlock { subjects: part.to_vec(), reason: block.reason.clone(), ..block })
+            .collect();
+        if parts.is_empty() || !parts.iter().all(GroupBlock::is_bounded) {
+            return Err(RequestError::Verdict);
+        }
+        if !self.approvals.may_block(&group) {
+            return Err(RequestError::AdminsOnly);
+        }
+        self.publish(group, parts.into_iter().map(Body::Block).collect()).await
+    }
+
+    /// Ends the rejections of any number of subjects. A video that its creator or a tag rejects becomes an exception.
+    pub(super) async fn unblock(&self, group: GroupId, subjects: &[Subject]) -> Result<(), RequestError> {
+        if !self.approvals.may_block(&group) {
+            return Err(RequestError::AdminsOnly);
+        }
+        let verdict =
+            |subjects, ruling, step| Verdict { v: 1, subjects, ruling, reason: String::new(), step };
+        for part in subjects.chunks(SUBJECTS_PER_ENTRY.get()) {
+            // An approval of a subject that is not rejected stays.
+            let liftings = self.liftings(&group, &verdict(part.to_vec(), Ruling::Approved, Step::Fetch))?;
+            self.publish(group, liftings.into_iter().map(Body::Verdict).collect()).await?;
+            // Rejections in both steps can cover a video.
+            for step in [Step::Fetch, Step::Show] {
+                let mut exceptions = Vec::new();
+                for subject in part {
+                    if let Subject::Video(id) = subject
+                        && let Some(video) = self.catalogue.video(id)?
+                        && let Belonging::Rejected(_) =
+                            self.approvals.belonging(&Batch::default(), Step::Show, &group, &video)?
+                    {
+                        exceptions.push(subject.clone());
+                    }
+                }
+                if !exceptions.is_empty() {
+                    self.judge(group, verdict(exceptions, Ruling::Approved, step)).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The verdicts that end the rejections which a verdict contradicts, in whichever step they were written. Later members get
+    /// them even if they do not get the approval of a withdrawn video.
+    fn liftings(&self, group: &GroupId, verdict: &Verdict) -> Result<Vec<Verdict>, StoreError> {
+        let mut all = Vec::new();
+        for step in [Step::Fetch, Step::Show] {
+            if verdict.ruling == Ruling::Refused || (verdict.ruling, verdict.step) == (Ruling::Open, step) {
+                continue;
+            }
+            let mut subjects = Vec::new();
+            for subject in &verdict.subjects {
+                subjects.extend(self.approvals.rejection(group, step, subject)?.map(|_| subject.clone()));
+            }
+            let lifting = Verdict { v: 1, subjects, ruling: Ruling::Open, reason: String::new(), step };
+            all.extend(Some(lifting).filter(|lifting| !lifting.subjects.is_empty()));
+        }
+        Ok(all)
+    }
+
+    async fn publish(&self, group: GroupId, bodies: Vec<Body>) -> Result<(), RequestError> {
+        for body in bodies {
+            self.feeds.publish(&[group], body, |_, _| ()).await?;
         }
         self.jobs.wake();
         self.events.emit(Event::Approvals);
+        self.events.emit(Event::Videos);
         Ok(())
     }
 
@@ -246,14 +320,8 @@ impl Approver {
             .map(|(place, id)| {
                 let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
                 let waits =
-                    |row: &VideoRow| row.unseen.as_ref().is_some_and(|hold| hold.code == Code::Approval);
-                let Some(row) = row.filter(waits) else { return Ok((place, None)) };
-                // A node that was offline when the video was requested knows only the groups of the capture.
-                let capture = row.capture.map(|capture| self.store.get(&CAPTURES, &capture.to_bytes()));
-                let capture: Option<CaptureRow> = capture.transpose()?.flatten();
-                let of_group = row.groups.contains(group)
-                    || capture.is_some_and(|capture| capture.groups.contains(group));
-                Ok((place, of_group.then_some(row)))
+                    |row: &VideoRow| row.exclusion(group).is_some_and(|one| one.hold.code == Code::Approval);
+                Ok((place, row.filter(waits)))
             })
             .collect()
     }
@@ -305,15 +373,16 @@ impl Approver {
 
     /// Whether an entry is a verdict that affects more videos than it names.
     fn affects_other_videos(&self, entry: &AppliedEntry) -> bool {
-        let Body::Verdict(verdict) = &*entry.body else { return false };
+        let (subjects, rules) = (subjects_of(&entry.body).1, self.approvals.rules(&entry.group));
         // With this rule, a creator whose video was approved is not new any more, so the creator's other videos change as
         // well.
-        let by_creator = self.approvals.rules(&entry.group).at(verdict.step) == Approve::NewCreators;
-        by_creator || verdict.subjects.iter().any(|subject| !matches!(subject, Subject::Video(_)))
+        let by_creator = [rules.approve, rules.show].contains(&Approve::NewCreators);
+        subjects.iter().any(|subject| by_creator || !matches!(subject, Subject::Video(_)))
     }
 
     fn update_all_videos(&self) -> Result<(), StoreError> {
-        admission::update_all(&self.store, &self.approvals)?;
+        admission::update_all(&self.catalogue)?;
+        self.events.emit(Event::Videos);
         self.jobs.wake();
         self.events.emit(Event::Approvals);
         Ok(())

@@ -18,7 +18,10 @@ use horahora_sources::is_too_old;
 use horahora_storage::{
     blobs::Blobs,
     db::{Batch, Store, StoreError},
-    tables::{CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS, VideoRow},
+    tables::{
+        ApprovalHold, CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS,
+        VideoRow,
+    },
 };
 use horahora_system::{clock, tracking};
 use parking_lot::Mutex;
@@ -53,6 +56,7 @@ const DELETED: &str =
 
 const ONLY_DETAILS: &str = "Only the details of this video are archived. The member that archived them downloads the video if it has disk space. Try again to download it on this node.";
 
+const REJECTED: &str = "The group has rejected some of these videos, so they stay in the household. Their pages show the reason.";
 const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
 const NOT_SHARED: &str = "The group lacks videos that this node has for a narrower audience. To share one, use its page, or run `horahora audience VIDEO --group NAME`.";
 
@@ -272,7 +276,10 @@ impl Views {
             }
         }
         view.left_out = left;
-        if view.state == State::Done && view.reason.is_none() {
+        if offer == Some(REJECTED) {
+            view.reason =
+                Some(view.reason.take().map_or(REJECTED.to_owned(), |first| format!("{first} {REJECTED}")));
+        } else if view.state == State::Done && view.reason.is_none() {
             view.reason = offer.map(str::to_owned);
         }
         self.add_import(&mut view, row)?;
@@ -294,6 +301,9 @@ impl Views {
 
     /// Explains why the group did not get a video.
     fn offer(&self, row: &RequestRow, video: &VideoRow) -> Result<Option<&'static str>, StoreError> {
+        if video.stays_at_home() {
+            return Ok(Some(REJECTED));
+        }
         if video.manifest.is_none() || is_local(&row.url) {
             return Ok(None);
         }
@@ -419,13 +429,17 @@ impl Views {
                     }
                     continue;
                 };
-                if sum.offer.is_none() {
+                if sum.offer.is_none() || video.stays_at_home() {
                     sum.offer = self.offer(row, &video)?;
                 }
                 let may_be_lost = video.state == State::Done && !self.is_stored_here(&video);
                 let is_assessed = may_be_lost || (is_counted && video.manifest.is_some());
                 let mut assessment = if is_assessed { census.assess(&video)? } else { None };
-                if wants_media
+                if let Some(exclusion) = rejection_for(row, &video) {
+                    (video.state, video.code, video.reason) =
+                        (State::Refused, Some(exclusion.code), Some(exclusion.reason));
+                    assessment = None;
+                } else if wants_media
                     && !assessment.as_ref().is_some_and(|found| found.is_deleted)
                     && self.mark_missing_media(&mut video)?
                 {
@@ -534,6 +548,12 @@ impl Views {
                 (State::Waiting, Some(closed.why.code), Some(closed.why.reason));
         }
     }
+}
+
+/// The reason why the group of a download has removed one of its videos.
+fn rejection_for(row: &RequestRow, video: &VideoRow) -> Option<ApprovalHold> {
+    let group = row.group.filter(|group| !is_local(&row.url) && video.is_rejected_in(group))?;
+    video.exclusion(&group).map(|exclusion| exclusion.hold.clone())
 }
 
 fn is_site_list(row: &RequestRow) -> bool {

@@ -375,6 +375,8 @@ mod tests {
             gone: None,
             origin_said: None,
             unseen: None,
+            exclusions: Vec::new(),
+            uncorrected_tags: None,
         }
     }
 

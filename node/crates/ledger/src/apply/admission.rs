@@ -2,7 +2,8 @@
 
 use horahora_protocol::{
     Cid, Timestamp, VideoId,
-    approval::{Step, Subject, Verdict},
+    approval::Subject,
+    entry::Body,
     request::{RequestChange, RequestStatus},
     step_limit::StepLimit,
 };
@@ -16,7 +17,10 @@ use horahora_storage::{
 use horahora_system::clock;
 
 use super::requests::{canonical, find, find_after, is_local, list_job, put, source};
-use crate::{approval::Approvals, catalogue::Transaction};
+use crate::{
+    approval::{Approvals, subjects_of},
+    catalogue::{Catalogue, Transaction},
+};
 
 /// Start time of paused jobs: the year 2100, so never.
 const NEVER: Timestamp = Timestamp(4_102_444_800_000);
@@ -221,26 +225,24 @@ fn update_job(
     Ok(Some(job))
 }
 
-/// Updates the videos that a verdict names. [`update_all`] covers those of a creator or a tag.
+/// Updates the videos that a verdict or a block names. [`update_all`] covers those of a creator or a tag.
 pub(crate) fn update_subjects(
-    store: &Store,
-    approvals: &Approvals,
-    verdict: &Verdict,
+    catalogue: &Catalogue,
+    body: &Body,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    for subject in &verdict.subjects {
-        match (subject, verdict.step) {
-            (Subject::Video(id), Step::Fetch) => update_video(store, approvals, tx, None, id)?,
-            (Subject::Video(id), Step::Show) => update_visibility(store, approvals, tx, id)?,
-            (Subject::Creator { .. } | Subject::Tag(_), _) => {}
+    for subject in subjects_of(body).1 {
+        if let Subject::Video(id) = subject {
+            update_video(&catalogue.store, catalogue.approvals(), tx, None, id)?;
+            update_visibility(catalogue, tx, id)?;
         }
     }
     Ok(())
 }
 
 /// Updates all videos according to the current rules and verdicts.
-pub fn update_all(store: &Store, approvals: &Approvals) -> Result<(), StoreError> {
-    let mut after = None::<Vec<u8>>;
+pub fn update_all(catalogue: &Catalogue) -> Result<(), StoreError> {
+    let (store, mut after) = (&catalogue.store, None::<Vec<u8>>);
     loop {
         let mut tx = Transaction::begin(store);
         let page: Vec<(_, VideoRow)> = store.scan(&VIDEOS, b"", after.as_deref(), APPROVAL_PAGE.get())?;
@@ -248,25 +250,26 @@ pub fn update_all(store: &Store, approvals: &Approvals) -> Result<(), StoreError
         after = Some(last.clone());
         for (_, video) in page {
             match video.manifest {
-                None => update_video(store, approvals, &mut tx, None, &video.id)?,
-                Some(_) => update_visibility(store, approvals, &mut tx, &video.id)?,
+                None => update_video(store, catalogue.approvals(), &mut tx, None, &video.id)?,
+                Some(_) => update_visibility(catalogue, &mut tx, &video.id)?,
             }
         }
         tx.commit()?;
     }
 }
 
-/// Updates whether a captured video is visible to everyone, according to the verdicts on it.
+/// Updates which groups show a captured video, according to the verdicts on it.
 pub fn update_visibility(
-    store: &Store,
-    approvals: &Approvals,
+    catalogue: &Catalogue,
     tx: &mut Transaction,
     id: &VideoId,
 ) -> Result<(), StoreError> {
-    let Some(mut video) = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? else { return Ok(()) };
-    let unseen = approvals.unseen(tx, &video)?;
-    if unseen != video.unseen {
-        video.unseen = unseen;
+    let video: Option<VideoRow> = catalogue.store.get_after(tx, &VIDEOS, id.as_str().as_bytes())?;
+    let Some(mut video) = video.filter(|video| video.manifest.is_some()) else { return Ok(()) };
+    let approvals = catalogue.approvals();
+    if approvals.exclusions(tx, &video)? != video.exclusions || approvals.unseen(tx, &video)? != video.unseen
+    {
+        catalogue.captures.show(&mut video, tx)?;
         tx.put_video(&video);
     }
     Ok(())

@@ -36,6 +36,9 @@ struct Latest {
     recall: Option<(u64, u64)>,
     #[serde(rename = "v", default, skip_serializing_if = "Vec::is_empty")]
     revisions: Vec<Revision>,
+    /// The further entries that name one of these manifests. They share a video again after its withdrawal.
+    #[serde(rename = "a", default, skip_serializing_if = "Vec::is_empty")]
+    again: Vec<Revision>,
 }
 
 /// The first entry of a group that names a manifest.
@@ -55,11 +58,28 @@ impl Latest {
     }
 
     fn add_revision(&mut self, entry: &Entry, manifest: Cid) {
-        if self.revision(&manifest).is_none_or(|known| known.position > position(entry)) {
+        let new = Revision { manifest, position: position(entry), at: entry.at };
+        let known = self.revision(&manifest).copied();
+        if known.is_none_or(|known| known.position > new.position) {
             self.revisions.retain(|known| known.manifest != manifest);
-            self.revisions.push(Revision { manifest, position: position(entry), at: entry.at });
+            self.revisions.push(new);
+            self.again.extend(known);
+        } else if known.iter().chain(&self.again).all(|known| known.position != new.position) {
+            self.again.push(new);
         }
     }
+}
+
+/// The signed time at which a capture entered a group: that of its first entry since its last withdrawal, if it has one.
+pub(crate) fn entered(
+    store: &Store,
+    batch: &Batch,
+    (group, author): (&GroupId, &NodeId),
+    capture: &Cid,
+) -> Result<Option<Timestamp>, StoreError> {
+    let latest = store.get_after(batch, &PUBLICATIONS, &key_in(group, author, capture))?.unwrap_or_default();
+    let (ended, all) = (latest.withdrawal.max(latest.recall), latest.revisions.iter().chain(&latest.again));
+    Ok(all.min_by_key(|revision| (revision.position < ended, revision.position)).map(|revision| revision.at))
 }
 
 /// Records the position of a capture that counts, of a withdrawal or of a recall.

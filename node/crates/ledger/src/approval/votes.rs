@@ -1,34 +1,63 @@
-//! The verdicts of all members on one subject, and which of them is in effect.
-
-use std::collections::BTreeMap;
+//! The stored verdicts and blocks of all members on one subject in one step.
 
 use horahora_protocol::{
     NodeId, Timestamp,
-    approval::{Ruling, Subject},
+    approval::{Reach, Ruling, Step, Subject},
+    belonging,
+    entry::{Body, Entry},
     group::{Group, Role},
 };
 use serde::{Deserialize, Serialize};
 
-/// The latest verdict of each node in each role. A former admin must not undo as a member what it has decided as an admin.
+/// Number of a node's latest votes on one subject that are kept. Earlier ones only show since when a decision stands.
+const MAX_PER_NODE: usize = 16;
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Votes {
     pub(super) subject: Subject,
     votes: Vec<Vote>,
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Vote {
-    pub(super) by: NodeId,
+    by: NodeId,
     /// The role with which its entry counts.
-    pub(super) role: Role,
-    pub(super) at: Timestamp,
-    pub(super) ruling: Ruling,
-    pub(super) reason: String,
+    role: Role,
+    at: Timestamp,
+    ruling: Ruling,
+    reason: String,
+    #[serde(default)]
+    reach: Reach,
+    #[serde(default)]
+    covers_earlier: bool,
+}
+
+/// The step and the subjects of a verdict or a block.
+pub fn subjects_of(body: &Body) -> (Step, &[Subject]) {
+    match body {
+        Body::Verdict(verdict) => (verdict.step, &verdict.subjects),
+        Body::Block(block) => (Step::Fetch, &block.subjects),
+        _ => (Step::Fetch, &[]),
+    }
 }
 
 impl Vote {
-    fn order(&self) -> (Timestamp, NodeId, u8, &str) {
-        (self.at, self.by, self.ruling as u8, &self.reason)
+    /// The vote in a verdict or a block.
+    pub(super) fn of(entry: &Entry, role: Role, body: &Body) -> Option<Self> {
+        let (ruling, reason, reach, covers_earlier) = match body {
+            Body::Verdict(verdict) => (verdict.ruling, &verdict.reason, Reach::Everywhere, false),
+            Body::Block(block) => (Ruling::Refused, &block.reason, block.reach, block.covers_earlier),
+            _ => return None,
+        };
+        Some(Self {
+            by: entry.node,
+            role,
+            at: entry.at,
+            ruling,
+            reason: reason.clone(),
+            reach,
+            covers_earlier,
+        })
     }
 }
 
@@ -38,10 +67,16 @@ impl Votes {
     }
 
     pub(super) fn add(&mut self, vote: &Vote) {
-        match self.votes.iter_mut().find(|known| (known.by, known.role) == (vote.by, vote.role)) {
-            Some(known) if known.order() < vote.order() => known.clone_from(vote),
-            Some(_) => {}
-            None => self.votes.push(vote.clone()),
+        // An entry is applied again when its writer gets a higher role.
+        self.votes.retain(|known| Vote { role: vote.role, ..known.clone() } != *vote);
+        self.votes.push(vote.clone());
+        let own = || {
+            self.votes.iter().enumerate().filter(|(_, known)| (known.by, known.role) == (vote.by, vote.role))
+        };
+        if own().count() > MAX_PER_NODE
+            && let Some((oldest, _)) = own().min_by_key(|(_, known)| (known.at, known.ruling as u8))
+        {
+            self.votes.remove(oldest);
         }
     }
 
@@ -53,32 +88,24 @@ impl Votes {
         self.votes.iter().map(|vote| vote.at).max()
     }
 
-    /// The latest verdict that has not lapsed.
-    pub(super) fn latest(&self, group: &Group) -> Option<&Vote> {
-        self.counting(group, Role::Member).max_by_key(|vote| vote.order())
-    }
-
-    /// The latest verdict of the admins, if they govern the group and have not left the subject open.
-    pub(super) fn of_admins(&self, group: &Group) -> Option<&Vote> {
-        let latest = self.counting(group, Role::Admin).max_by_key(|vote| vote.order());
-        latest.filter(|vote| group.is_governed() && vote.ruling != Ruling::Open)
-    }
-
-    /// The number of nodes that approve.
-    pub(super) fn approvals(&self, group: &Group) -> usize {
-        let mut latest = BTreeMap::<NodeId, &Vote>::new();
-        for vote in self.counting(group, Role::Member) {
-            let known = latest.entry(vote.by).or_insert(vote);
-            *known = std::cmp::max_by_key(*known, vote, |vote| vote.order());
-        }
-        latest.extend(
-            self.of_admins(group).filter(|vote| vote.ruling == Ruling::Approved).map(|vote| (vote.by, vote)),
-        );
-        latest.values().filter(|vote| vote.ruling == Ruling::Approved).count()
-    }
-
-    /// The verdicts that count with at least this role.
-    pub(super) fn counting(&self, group: &Group, role: Role) -> impl Iterator<Item = &Vote> {
-        self.votes.iter().filter(move |vote| group.verdict_role(&vote.by, vote.role) >= Some(role))
+    /// The votes that have not lapsed with the role of their writer.
+    pub(super) fn counting(self, group: &Group, step: Step) -> impl Iterator<Item = belonging::Vote> {
+        self.votes.into_iter().filter_map(
+            move |Vote { by, role, at, ruling, reason, reach, covers_earlier }| {
+                let (is_admin, subject) =
+                    (group.verdict_role(&by, role)? == Role::Admin, self.subject.clone());
+                Some(belonging::Vote {
+                    subject,
+                    step,
+                    by,
+                    is_admin,
+                    at,
+                    ruling,
+                    reason,
+                    reach,
+                    covers_earlier,
+                })
+            },
+        )
     }
 }

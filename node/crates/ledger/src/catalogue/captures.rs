@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use horahora_protocol::{
-    Cid, Codec, NodeId, VideoId, group::GroupId, holdings::PRINT, limits, moderation::Action,
+    Cid, Codec, NodeId, Timestamp, VideoId, group::GroupId, holdings::PRINT, limits, moderation::Action,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
@@ -183,6 +183,7 @@ impl Captures {
 
     /// Selects the canonical capture of a video, as it will be once the batch is written. Returns whether there is one.
     pub fn show(&self, video: &mut VideoRow, batch: &mut Batch) -> Result<bool, StoreError> {
+        video.exclusions = self.approvals.exclusions(batch, video)?;
         let mut among = Vec::new();
         let mut hidden = Vec::new();
         for (capture, row) in self.after(video, batch)? {
@@ -209,7 +210,11 @@ impl Captures {
         (video.capture, video.manifest) = (Some(best.capture), Some(best.manifest));
         // There is no summary for captures of an earlier version.
         if best.told != ManifestSummary::default() {
+            let before = (video.creator_id.clone(), video.site_tags().to_vec());
             describe(&self.store, video, &best.told.summary, batch)?;
+            if (&before.0, &before.1[..]) != (&video.creator_id, video.site_tags()) {
+                video.exclusions = self.approvals.exclusions(batch, video)?;
+            }
         }
         video.unseen = self.approvals.unseen(batch, video)?;
         site_states::mark(&self.store, video, batch)?;
@@ -425,7 +430,7 @@ impl Captures {
         Ok(versions)
     }
 
-    /// The same with the earlier versions of changed files. Captures with only details are no version beside one with media.
+    /// The same with the earlier versions of changed files. A version is in no group that rejects it, unless all do. Captures with only details are no version beside one with media.
     pub fn all_versions(&self, video: &VideoRow) -> Result<Vec<Version>, StoreError> {
         let (mut versions, mut only_details) = (Vec::<Version>::new(), Vec::new());
         let captures = self.without_clips(video)?;
@@ -487,13 +492,39 @@ impl Captures {
             if has_no_media { only_details.push(version) } else { versions.push(version) }
         }
         only_details.truncate(1);
-        Ok(if versions.is_empty() { only_details } else { versions })
+        let mut versions = if versions.is_empty() { only_details } else { versions };
+        for version in versions.iter_mut().filter(|_| !video.exclusions.is_empty()) {
+            let mut open: Vec<_> =
+                version.groups.iter().copied().filter(|group| !video.is_rejected_in(group)).collect();
+            let is_own = version.captures.iter().any(|capture| capture.author == self.me);
+            if open.is_empty() && is_own && video.stays_at_home() {
+                open.push(self.groups.local());
+            }
+            // A version without groups would count as a public one.
+            if !open.is_empty() {
+                version.groups = open;
+            }
+        }
+        Ok(versions)
+    }
+
+    /// The time since which all groups of a video's captures reject it. No node copies or counts such a video.
+    pub fn blocked_since(&self, video: &VideoRow) -> Result<Option<Timestamp>, StoreError> {
+        let since = video.exclusions.iter().filter_map(|exclusion| exclusion.rejected_since).max();
+        if since.is_none() || video.stays_at_home() {
+            return Ok(None);
+        }
+        let is_rejected = |(_, row): &(Cid, CaptureRow)| {
+            !row.groups.is_empty() && row.groups.iter().all(|group| video.is_rejected_in(group))
+        };
+        let are_all_rejected = self.of(video)?.iter().all(is_rejected);
+        Ok(since.filter(|_| are_all_rejected))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{NodeKey, Timestamp, summary::Summary};
+    use horahora_protocol::{NodeKey, summary::Summary};
 
     use super::*;
 

@@ -33,7 +33,7 @@ pub fn describe(
         video.title.clone_from(&summary.title);
     }
     video.duration_ms = summary.duration_ms;
-    video.tags = corrected(store, video, &summary.tags, batch)?;
+    video.set_tags(summary.tags.clone(), corrected(store, video, &summary.tags, batch)?);
     video.published_at = summary.published_at;
     video.audio_only = summary.audio_only;
     video.poster = summary.poster.is_some();
@@ -105,7 +105,7 @@ pub fn introduce(
     let summary = Summary {
         title: title.unwrap_or_default().to_owned(),
         creator,
-        tags: if tags.is_empty() { video.tags.clone() } else { tags.clone() },
+        tags: if tags.is_empty() { video.site_tags().to_vec() } else { tags.clone() },
         published_at: about.published_at.or(video.published_at),
         duration_ms: if length == 0 { video.duration_ms } else { length },
         ..Summary::default()

@@ -110,8 +110,8 @@ pub fn apply(
         tags.add.iter().for_each(|tag| row.record(tag, true, group, author));
         tags.remove.iter().for_each(|tag| row.record(tag, false, group, author));
         if let Some(mut video) = catalogue.store.get_after(tx, &VIDEOS, key)? {
-            video.tags = row.apply(&video.tags, &groups_of(&catalogue.store, &video, tx)?);
-            video.unseen = catalogue.approvals.unseen(tx, &video)?;
+            let corrected = row.apply(&video.tags, &groups_of(&catalogue.store, &video, tx)?);
+            video.set_tags(video.site_tags().to_vec(), corrected);
             catalogue.put_video(tx, &video);
         }
         tx.put(&TAGS, key, &row);

@@ -53,9 +53,9 @@ pub(super) fn undo(
             let is_forked = view.is_forked(&feed_of(entry));
             void_captures::revert(catalogue, &entry.group, &entry.node, capture, is_forked, tx)?;
         }
-        Body::Verdict(verdict) => {
-            catalogue.approvals.forget(entry, verdict, tx)?;
-            admission::update_subjects(store, &catalogue.approvals, verdict, tx)?;
+        Body::Verdict(_) | Body::Block(_) => {
+            catalogue.approvals.forget(entry, body, tx)?;
+            admission::update_subjects(catalogue, body, tx)?;
         }
         Body::Origin(origin) => site_states::undo(catalogue, entry, origin, tx)?,
         Body::Said(_) | Body::Removal(_) | Body::Views(_) => {

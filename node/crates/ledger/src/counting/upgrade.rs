@@ -28,6 +28,10 @@ use crate::{
 /// Has a row under [`DONE_KEY`] once the entries were read.
 const DONE: Table<bool> = Table::named("counted_feeds");
 const DONE_KEY: &[u8] = b"upgraded";
+/// The kinds of entries that the last release has only stored, or of which it has kept too little.
+const NEW_KINDS: [&str; 5] = ["ratings", "list-count", "failure", "verdict", "block"];
+/// Has a row under [`NEW_KINDS_PREFIX`] and each of these kinds once its entries were applied.
+const NEW_KINDS_PREFIX: &str = "applied/";
 /// Rows per database read.
 const PAGE: usize = 1_000;
 /// Number of entries between two log lines.
@@ -81,6 +85,33 @@ pub(crate) fn run(catalogue: &Catalogue) -> Result<(), StoreError> {
     tx.commit()?;
     recall::erase_entries(catalogue)?;
     store.put(&DONE, DONE_KEY, &true)
+}
+
+/// Applies the stored entries of [`NEW_KINDS`] once. The next start repeats an interrupted call.
+pub(crate) fn apply_new_kinds(catalogue: &Catalogue) -> Result<(), StoreError> {
+    let store = &catalogue.store.derived();
+    let marker = |kind: &str| format!("{NEW_KINDS_PREFIX}{kind}").into_bytes();
+    let mut due = Vec::new();
+    for kind in NEW_KINDS {
+        due.extend(store.get(&DONE, &marker(kind))?.is_none().then_some(kind));
+    }
+    if due.is_empty() {
+        return Ok(());
+    }
+    let is_due = |entry: &Entry| due.contains(&entry.kind.as_str());
+    let mut tx = Transaction::begin(store);
+    for view in catalogue.groups.all() {
+        for stored in stored_entries::read(store, view.id.to_bytes(), None, &is_due) {
+            let stored = stored?;
+            let role = role_of_stored(catalogue, &view, &stored.entry, &mut tx)?;
+            catalogue.apply_stored(&view, &stored, role, &mut tx)?;
+            tx.commit_if_full()?;
+        }
+        tx.commit()?;
+        catalogue.approvals.note_change(&view);
+    }
+    due.iter().for_each(|kind| tx.put(&DONE, &marker(kind), &true));
+    tx.commit()
 }
 
 /// Undoes the entries that do not count, and records those whose effects depend on each other.

@@ -35,7 +35,7 @@ fn latest_replaced(
             subscriptions::source_of(store, &Batch::default(), group, &change.request)?
         }
         Body::Capture(body) => return publications::latest_time(catalogue, &body.capture),
-        Body::Verdict(verdict) => return catalogue.approvals.latest_time(group, verdict),
+        Body::Verdict(_) | Body::Block(_) => return catalogue.approvals.latest_time(group, body),
         Body::Origin(origin) => {
             let states = site_states::of(store, &origin.video)?;
             return Ok(states.last().map(|state| state.at));

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     catalogue::Catalogue,
-    objections::{Objection, objection},
+    objections::{Objection, objection, objection_for_mirrors},
     source_rules::refusal,
     withdrawals::{GroupWithdrawals, Withdrawn},
 };
@@ -65,7 +65,7 @@ pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Resul
     if catalogue.captures.has_in(video, &mirror.group, &Batch::default())? {
         return Ok(Selection::Present);
     }
-    let is_rejected = objection(catalogue, &mirror.group, video)? >= Some(Objection::Rejected);
+    let is_rejected = objection(catalogue, &mirror.group, video)? >= Some(Objection::Unwanted);
     // A mirror keeps the first version that it copies, so it waits until it may have the newest.
     let lineage = catalogue.captures.file_versions().lineage(video, &Batch::default())?;
     offered.retain(|(capture, ..)| !is_rejected && !lineage.is_replaced(capture));
@@ -116,7 +116,7 @@ pub fn is_objected(
         return Ok(None);
     }
     let is_held = is_held(catalogue, &terms.source, &terms.copied)?;
-    Ok(Some(is_held || objection(catalogue, &terms.source, video)?.is_some()))
+    Ok(Some(is_held || objection_for_mirrors(catalogue, &terms.source, video)?.is_some()))
 }
 
 /// Whether a group hides a capture because of its own source.

@@ -85,7 +85,7 @@ impl<'a> Survey<'a> {
             is_ours: assessment.is_ours,
             reasons,
             is_accepted: catalogue.store.get(&ACCEPTED, key)?.is_some(),
-            removal: match is_taken_down {
+            removal: match is_taken_down || catalogue.captures.blocked_since(video)?.is_some() {
                 true => Some(Removal::TakenDown),
                 false => catalogue.store.get(&DROPPED, key)?.map(|_| Removal::Deleted),
             },
@@ -200,12 +200,14 @@ impl<'a> Survey<'a> {
         let is_household = |copies: &VersionCopies| {
             !copies.is_leftover && copies.version.groups.contains(&catalogue.groups().local())
         };
+        let is_blocked = catalogue.measures().is_taken_down_by_admins(video)?
+            || catalogue.captures.blocked_since(video)?.is_some();
         let reasons = [
             (is_pinned, Reason::Pinned),
             (gate.user_interest(&video.id)?.is_some(), Reason::InUse),
             (is_own || assessment.versions.iter().any(is_household), Reason::Own),
             (is_leftover, Reason::Leftover),
-            (catalogue.measures().is_taken_down_by_admins(video)?, Reason::TakenDown),
+            (is_blocked, Reason::TakenDown),
             (is_archived, Reason::Archived),
         ];
         let reasons = reasons.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason).collect();

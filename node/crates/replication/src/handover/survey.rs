@@ -99,7 +99,7 @@ impl Survey {
                 .any(|capture| self.proofs.contains_key(&(*node, capture.manifest))),
         };
         for video in videos {
-            if catalogue.measures().is_taken_down(&video.id)? {
+            if catalogue.measures().is_taken_down(&video.id)? || video.is_rejected_in(&group) {
                 continue;
             }
             let versions = census.assess(&video)?.into_iter().flat_map(|found| found.versions);

@@ -124,6 +124,7 @@ impl Survey {
         let is_upload = row.id.site() == "upload" || !row.url.starts_with("http");
         let is_unwanted = is_upload && !offer.takes_uploads;
         let is_refused = refusal.is_some()
+            || row.is_rejected_in(&view.id)
             || catalogue.measures().of_video(row)?.is_some()
             || catalogue.store.get(&DROPPED, key)?.is_some();
         if (!is_kept && (is_refused || is_unwanted)) || !is_foreign(catalogue, row)? {

@@ -23,6 +23,17 @@ pub struct ApprovalHold {
     pub reason: String,
 }
 
+/// A group that does not show an archived video.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exclusion {
+    pub group: GroupId,
+    pub hold: ApprovalHold,
+    /// The time since which the group has the video against a rejection. `None` while it waits for approval.
+    pub rejected_since: Option<Timestamp>,
+    /// Whether a user of this node added the video after its rejection. The household then keeps it.
+    pub stays_at_home: bool,
+}
+
 /// A row of [`super::MANIFESTS`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ManifestRow {
@@ -93,6 +104,9 @@ pub struct VideoRow {
     /// First tags of the video, at most [`horahora_protocol::limits::TAGS`].
     #[serde(default)]
     pub tags: Vec<String>,
+    /// The tags as the site has them, if corrections have changed `tags`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncorrected_tags: Option<Vec<String>>,
     /// Length in milliseconds, 0 until known.
     pub duration_ms: u64,
     pub url: String,
@@ -131,9 +145,42 @@ pub struct VideoRow {
     /// Reason why only moderators see the video, while its groups have not approved it.
     #[serde(default)]
     pub unseen: Option<ApprovalHold>,
+    /// The groups of its captures that do not show it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exclusions: Vec<Exclusion>,
 }
 
 impl VideoRow {
+    /// The tags without corrections.
+    #[must_use]
+    pub fn site_tags(&self) -> &[String] {
+        self.uncorrected_tags.as_ref().unwrap_or(&self.tags)
+    }
+
+    /// Sets the tags of the site, and those that users see.
+    pub fn set_tags(&mut self, of_site: Vec<String>, corrected: Vec<String>) {
+        self.uncorrected_tags = (of_site != corrected).then_some(of_site);
+        self.tags = corrected;
+    }
+
+    /// The reason why a group does not show the video.
+    #[must_use]
+    pub fn exclusion(&self, group: &GroupId) -> Option<&Exclusion> {
+        self.exclusions.iter().find(|exclusion| exclusion.group == *group)
+    }
+
+    /// Whether a group has the video against a rejection.
+    #[must_use]
+    pub fn is_rejected_in(&self, group: &GroupId) -> bool {
+        self.exclusion(group).is_some_and(|exclusion| exclusion.rejected_since.is_some())
+    }
+
+    /// Whether the household keeps the video, because a group has rejected it.
+    #[must_use]
+    pub fn stays_at_home(&self) -> bool {
+        self.exclusions.iter().any(|exclusion| exclusion.stays_at_home)
+    }
+
     /// Whether the video has no copy, and its site does not give it.
     #[must_use]
     pub fn is_withheld(&self) -> bool {
@@ -156,6 +203,7 @@ impl VideoRow {
             creator: None,
             creator_id: None,
             tags: Vec::new(),
+            uncorrected_tags: None,
             duration_ms: 0,
             url,
             added,
@@ -173,6 +221,7 @@ impl VideoRow {
             gone: None,
             origin_said: None,
             unseen: None,
+            exclusions: Vec::new(),
         }
     }
 

@@ -218,7 +218,7 @@ impl VisibilityRules {
     /// Whether any video can be hidden. If not, the checks of single videos are skipped.
     pub fn may_hold_back(&self) -> bool {
         !self.catalogue.measures().is_empty()
-            || self.catalogue.approvals().any_to_show()
+            || self.catalogue.approvals().may_exclude()
             || source_rules::may_withhold(&self.catalogue)
     }
 
@@ -232,15 +232,13 @@ impl VisibilityRules {
             let reason = "The group has hidden, rejected or taken down this video.".to_owned();
             return Ok(Some(HiddenReason::Unseen(ApprovalHold { code: Code::Disapproved, reason })));
         }
-        // A capture that is still being made also needs approval if its group shows videos only after one.
         let approvals = self.catalogue.approvals();
-        let making = video.manifest.is_none() && video.capture.is_some() && approvals.any_to_show();
-        if !making || !approvals.shows_later(&self.catalogue.groups_of_video(video)?) {
+        if video.manifest.is_some() || video.capture.is_none() || !approvals.may_exclude() {
             return Ok(None);
         }
-        let reason =
-            "The video is still being processed. Then it waits until a member approves it.".to_owned();
-        Ok(Some(HiddenReason::Unseen(ApprovalHold { code: Code::Approval, reason })))
+        Ok(approvals
+            .unfinished_hold(video, &self.catalogue.groups_of_video(video)?)?
+            .map(HiddenReason::Unseen))
     }
 
     /// The video with another of its captures, if the viewer may see that one.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_ledger::{
     apply::requests,
+    approval::normalised,
     catalogue::source_names::source_key,
     group_mirrors::{
         Mirror,
@@ -17,7 +18,7 @@ use horahora_ledger::{
 };
 use horahora_protocol::{
     Timestamp, VideoId,
-    approval::{Approve, Rules, Ruling, Step, Subject, Verdict},
+    approval::{Approve, GroupBlock, Reach, Rules, Ruling, Step, Subject, Verdict},
     copying::Scope,
     group::{GroupId, Role},
     limits,
@@ -63,6 +64,7 @@ pub struct Takeover {
     pub omitted: Vec<(String, Omission)>,
     /// Approvals come first.
     pub verdicts: Vec<Verdict>,
+    pub blocks: Vec<GroupBlock>,
     /// Exceptions come first.
     pub measures: Vec<Measure>,
     /// The group's new rules, if the source needs more approvals.
@@ -87,6 +89,10 @@ struct Survey<'a> {
     own_rejections: BTreeSet<(Step, Subject)>,
     /// The new rejections, with their reasons.
     rejections: BTreeMap<(Step, Subject), String>,
+    /// Their subjects in the form that videos are compared with.
+    rejected: BTreeSet<(Step, Subject)>,
+    /// Those of them that are blocks, each with its reach, and whether it covers earlier videos.
+    blocks: BTreeMap<Subject, (Reach, bool)>,
     approvals: Vec<(Step, Subject)>,
     /// The new hides and takedowns.
     measures: BTreeMap<Target, Measure>,
@@ -110,7 +116,8 @@ impl Takeover {
     /// The videos, creators and tags that are rejected.
     pub fn rejected(&self) -> BTreeSet<&Subject> {
         let rejections = self.verdicts.iter().filter(|verdict| verdict.ruling == Ruling::Refused);
-        rejections.flat_map(|verdict| &verdict.subjects).collect()
+        let blocked = self.blocks.iter().flat_map(|block| &block.subjects);
+        rejections.flat_map(|verdict| &verdict.subjects).chain(blocked).collect()
     }
 }
 
@@ -150,6 +157,8 @@ impl<'a> Survey<'a> {
             own_rules,
             own_rejections,
             rejections: BTreeMap::new(),
+            blocks: BTreeMap::new(),
+            rejected: BTreeSet::new(),
             approvals: Vec::new(),
             measures: BTreeMap::new(),
             followed: followed.into_iter().map(|one| (one.url.clone(), (one, 0))).collect(),
@@ -163,12 +172,12 @@ impl<'a> Survey<'a> {
         let approvals = self.deps.catalogue.approvals();
         let admins = self.deps.catalogue.measures().admins();
         for step in [Step::Fetch, Step::Show] {
-            // Without its rule, the source shows these videos again.
-            if step == Step::Show && approvals.rules(&self.source).show == Approve::Never {
-                continue;
-            }
             for row in approvals.standing(&self.source, step, usize::MAX)? {
                 if row.ruling == Ruling::Refused {
+                    let kind = (row.reach, row.covers_earlier && row.is_admin);
+                    if kind != (Reach::Everywhere, false) {
+                        self.blocks.insert(row.subject.clone(), kind);
+                    }
                     self.reject(step, row.subject, row.at, &row.reason)?;
                 }
             }
@@ -248,18 +257,18 @@ impl<'a> Survey<'a> {
     fn add_exceptions(&mut self, video: &VideoRow, is_present: bool) -> Result<(), StoreError> {
         let catalogue = &self.deps.catalogue;
         let itself = Subject::Video(video.id.clone());
+        let subjects = catalogue.approvals().subjects(&Batch::default(), &self.source, video)?;
         let new_rules = self.found.rules.as_ref().unwrap_or(&self.own_rules);
         for step in [Step::Fetch, Step::Show] {
-            let is_rejected = |subject: Subject| self.rejections.contains_key(&(step, subject));
+            let is_rejected = |subject: &Subject| self.rejected.contains(&(step, normalised(subject)));
             let needs_approval = match step {
                 Step::Fetch => !is_present && new_rules.approve != Approve::Never,
                 // A new rule spares the captures that are older than it.
                 Step::Show if is_present && self.own_rules.show == Approve::Never => continue,
                 Step::Show => new_rules.show != self.own_rules.show,
             };
-            if (needs_approval
-                || Subject::of(&video.id, video.creator_id.as_deref(), &video.tags).any(is_rejected))
-                && !is_rejected(itself.clone())
+            if (needs_approval || subjects.iter().any(is_rejected))
+                && !is_rejected(&itself)
                 && catalogue.approvals().judged_at(&self.group, step, &itself, Role::Member)?.is_none()
             {
                 self.approvals.push((step, itself.clone()));
@@ -320,6 +329,15 @@ impl<'a> Survey<'a> {
         }
         let approvals = self.approvals.into_iter().map(|subject| (subject, String::new()));
         self.found.verdicts = verdicts(Ruling::Approved, approvals);
+        let mut alike = BTreeMap::<_, Vec<_>>::new();
+        for (subject, kind) in self.blocks {
+            if let Some(reason) = self.rejections.remove(&(Step::Fetch, subject.clone())) {
+                alike.entry((kind, reason)).or_default().push(subject);
+            }
+        }
+        for (((reach, covers_earlier), reason), subjects) in alike {
+            self.found.blocks.push(GroupBlock { v: 1, subjects, reason, reach, covers_earlier });
+        }
         self.found.verdicts.extend(verdicts(Ruling::Refused, self.rejections));
         self.found.measures.extend(self.measures.into_values());
         self.found
@@ -342,6 +360,7 @@ impl<'a> Survey<'a> {
             self.deps.catalogue.approvals().judged_at(&self.group, step, &subject, Role::Admin)? > Some(at);
         let key = (step, subject);
         if !is_overruled && !self.own_rejections.contains(&key) {
+            self.rejected.insert((step, normalised(&key.1)));
             self.rejections.entry(key).or_insert_with(|| reason.to_owned());
         }
         Ok(())

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{
     VideoId,
-    approval::{Step, Subject},
+    approval::{Ruling, Step, Subject},
     entry::Body,
     moderation::Target,
     request::RequestStatus,
@@ -58,7 +58,7 @@ impl Archive {
                 if !withheld.contains(&row.subject) {
                     archive.add(
                         format!("{step:?} verdict on {:?}", row.subject),
-                        (row.ruling, row.by, row.reason),
+                        (row.ruling, row.by, row.reason, row.reach, row.covers_earlier),
                     );
                 }
             }
@@ -121,10 +121,10 @@ impl Archive {
             );
             self.add(format!("rating of {id}"), crate::ratings::of_video(store, id).unwrap());
             if are_tags_open {
-                let unseen = video.unseen.as_ref().map(|hold| hold.code);
+                let exclusion = video.exclusion(group).map(|one| (&one.hold.reason, one.rejected_since));
                 self.add(
                     format!("objection to {id}"),
-                    (unseen, objection(catalogue, group, &video).unwrap()),
+                    (exclusion, objection(catalogue, group, &video).unwrap()),
                 );
             }
         }
@@ -190,7 +190,7 @@ fn withheld_subjects(world: &World, writers: &Writers) -> BTreeSet<Subject> {
             |stored: &StoredEntry| view.group.role_at(&place(&feed_of(&stored.entry), stored.entry.seq));
         for (index, stored) in entries.iter().enumerate() {
             let subjects: Vec<_> = match &stored.body {
-                Body::Verdict(verdict) => verdict.subjects.clone(),
+                Body::Verdict(verdict) if verdict.ruling == Ruling::Approved => verdict.subjects.clone(),
                 Body::Listing(listing) => {
                     listing.items.iter().map(|item| Subject::Video(item.video.clone())).collect()
                 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{
     Cid, Codec, NodeKey, Timestamp, VideoId,
-    approval::{self, Approve, Rules, Ruling, Subject, Verdict},
+    approval::{self, Approve, GroupBlock, Reach, Rules, Ruling, Subject, Verdict},
     community::{Act, PostContent, Removal, UserPost, Views, Vote},
     entry::{Body, Capture, Listed, Listing, Origin, Request},
     feed::{Feed, FeedId},
@@ -86,6 +86,7 @@ pub(super) enum Write {
     Withdraw { video: u8, is_recall: bool },
     WithdrawRequest(usize),
     Verdict { videos: u8, has_tag: bool, ruling: Ruling, step: approval::Step },
+    Block { videos: u8, has_tag: bool, reach: Reach, covers_earlier: bool },
     Origin { video: u8, gone: bool },
     Comment(u8),
     Erase(usize),
@@ -151,6 +152,8 @@ fn any_write() -> impl Strategy<Value = Write> {
         1 => pick().prop_map(Write::WithdrawRequest),
         5 => (videos(), any::<bool>(), ruling, step)
             .prop_map(|(videos, has_tag, ruling, step)| Write::Verdict { videos, has_tag, ruling, step }),
+        2 => (0..1_u8 << VIDEOS, any::<bool>(), select(&[Reach::Group, Reach::Everywhere][..]), any::<bool>())
+            .prop_map(|(videos, has_tag, reach, covers_earlier)| Write::Block { videos, has_tag, reach, covers_earlier }),
         2 => (video(), any::<bool>()).prop_map(|(video, gone)| Write::Origin { video, gone }),
         2 => video().prop_map(Write::Comment),
         1 => pick().prop_map(Write::Erase),
@@ -315,6 +318,10 @@ impl Writers {
         let set = |bits: u8| {
             (0..VIDEOS).filter(move |video| bits >> video & 1 == 1).map(|video| world.video(video))
         };
+        let subjects = |videos: u8, has_tag: bool| {
+            set(videos).map(Subject::Video).chain(has_tag.then(|| Subject::tag(TAG))).collect()
+        };
+        let reason = self.count.to_string();
         let body = match *write {
             Write::Request { source, follow } => {
                 Some(Body::Request(Request { v: 1, url: world.link(&source.to_string()), follow }))
@@ -353,10 +360,16 @@ impl Writers {
                     Body::Withdrawal(Withdrawal { v: 1, captures: Vec::new(), requests: vec![request] })
                 })
             }
-            Write::Verdict { videos, has_tag, ruling, step } => {
-                let subjects =
-                    set(videos).map(Subject::Video).chain(has_tag.then(|| Subject::tag(TAG))).collect();
-                Some(Body::Verdict(Verdict { v: 1, subjects, ruling, reason: self.count.to_string(), step }))
+            Write::Verdict { videos, has_tag, ruling, step } => Some(Body::Verdict(Verdict {
+                v: 1,
+                subjects: subjects(videos, has_tag),
+                ruling,
+                reason,
+                step,
+            })),
+            Write::Block { videos, has_tag, reach, covers_earlier } => {
+                let subjects = subjects(videos, has_tag);
+                Some(Body::Block(GroupBlock { v: 1, subjects, reason, reach, covers_earlier }))
             }
             Write::Origin { video, gone } => {
                 Some(Body::Origin(Origin { v: 1, video: world.video(video), gone }))
@@ -398,20 +411,15 @@ impl Writers {
             Write::AdultMark { video, is_adult } => Some(self.adult_mark(world.video(video), is_adult)),
             Write::Rating { pick, is_adult } => self.rating(world, pick, is_adult),
             Write::Viewers(allowed) => Some(Body::Viewers(Viewers { v: 1, allowed })),
-            Write::Mirror { starts } => {
-                let source = Cid::of(Codec::DagCbor, b"source");
-                let start = Start { source, name: self.count.to_string(), link: None, scopes: Vec::new() };
-                Some(
-                    if starts {
-                        MirrorChange::Start(start)
-                    } else {
-                        MirrorChange::End { source, keep: false }
-                    }
-                    .into(),
-                )
-            }
+            Write::Mirror { starts } => Some(self.mirror(starts).into()),
         };
         body.as_ref().and_then(|body| self.list_count(body)).into_iter().chain(body).collect()
+    }
+
+    fn mirror(&self, starts: bool) -> MirrorChange {
+        let source = Cid::of(Codec::DagCbor, b"source");
+        let start = Start { source, name: self.count.to_string(), link: None, scopes: Vec::new() };
+        if starts { MirrorChange::Start(start) } else { MirrorChange::End { source, keep: false } }
     }
 
     fn list_count(&self, body: &Body) -> Option<Body> {

@@ -292,7 +292,7 @@ impl World {
         let (feeds, catalogue) = (self.node(node), &self.node(node).catalogue);
         index::catch_up(feeds, catalogue).await.unwrap();
         catalogue.measures().refresh().unwrap();
-        admission::update_all(&catalogue.store, catalogue.approvals()).unwrap();
+        admission::update_all(catalogue).unwrap();
     }
 
     async fn admit(&self, node: usize, via: usize, role: Role) -> Option<()> {
