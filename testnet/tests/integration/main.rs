@@ -168,6 +168,7 @@ mod storage {
     mod read_once;
     mod rebuild;
     mod recovery;
+    mod rejections;
     mod replication;
     mod restore;
     mod safe_defaults;

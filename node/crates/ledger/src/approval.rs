@@ -52,6 +52,7 @@ pub struct Approvals {
     store: Store,
     groups: Groups,
     revision: Arc<AtomicU64>,
+    rejections_changed: Arc<AtomicU64>,
     judged: Arc<RwLock<Judged>>,
     histories: Arc<Mutex<Histories>>,
 }
@@ -71,7 +72,14 @@ impl Approvals {
             }
         }
         let judged = Arc::new(RwLock::new(judged));
-        Ok(Self { store, groups, revision: Arc::default(), judged, histories: Arc::default() })
+        Ok(Self {
+            store,
+            groups,
+            revision: Arc::default(),
+            rejections_changed: Arc::default(),
+            judged,
+            histories: Arc::default(),
+        })
     }
 
     #[must_use]

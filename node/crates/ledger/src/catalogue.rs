@@ -263,6 +263,12 @@ impl Catalogue {
         Ok(groups)
     }
 
+    /// The same without the groups that reject the video, unless all do. The household can take the place of these.
+    pub fn groups_keeping(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
+        let groups = self.groups_of_video(video)?;
+        Ok(self.captures.without_rejecting(video, groups, true))
+    }
+
     /// Whether a video is public, because at least one of its groups is.
     pub fn is_public(&self, video: &VideoRow) -> Result<bool, StoreError> {
         Ok(self.visibility(video)? == Visibility::Public)

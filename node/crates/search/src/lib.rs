@@ -768,7 +768,7 @@ impl Search {
         let (shown, visibility) = self.audience(&row)?;
         let summary =
             row.capture.map(|capture| self.store.get(&SUMMARIES, &summary_key(&capture, &manifest)));
-        let groups = self.catalogue.groups_of_video(&row)?;
+        let groups = self.catalogue.groups_keeping(&row)?;
         let mut mirrors = Vec::new();
         for group in &groups {
             mirrors

@@ -64,7 +64,7 @@ pub fn current(safety: &Safety) -> Result<Vec<UnsharedVideo>, StoreError> {
             let is_withheld = video.capture.map_or(Ok(false), |shown| {
                 catalogue.captures.file_versions().is_withheld(&video.id, &shown)
             })?;
-            if (is_withheld || !catalogue.groups_of_video(&video)?.iter().any(is_shared))
+            if (is_withheld || !catalogue.groups_keeping(&video)?.iter().any(is_shared))
                 && census.assess(&video)?.is_some_and(|found| found.is_ours && !found.is_deleted)
             {
                 videos.push(UnsharedVideo { id: video.id, title: video.title, url: video.url });

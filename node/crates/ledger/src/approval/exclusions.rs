@@ -1,6 +1,6 @@
 //! Stores in the row of an archived video which of its groups do not show it. Lists ask that for every video.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::atomic::Ordering};
 
 use horahora_protocol::{
     Cid, Timestamp,
@@ -20,6 +20,21 @@ use crate::{
 };
 
 impl Approvals {
+    /// A number that grows whenever a group begins or ceases to reject an archived video.
+    #[must_use]
+    pub fn rejections_changed(&self) -> u64 {
+        self.rejections_changed.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn update_exclusions(&self, batch: &Batch, video: &mut VideoRow) -> Result<(), StoreError> {
+        let rejections =
+            |video: &VideoRow| video.exclusions.iter().filter_map(|one| one.rejected_since).count();
+        let before = rejections(video);
+        video.exclusions = self.exclusions(batch, video)?;
+        self.rejections_changed.fetch_add(u64::from(rejections(video) != before), Ordering::Relaxed);
+        Ok(())
+    }
+
     /// The groups of a video's captures that do not show it, as they will be once `batch` is written.
     pub(crate) fn exclusions(&self, batch: &Batch, video: &VideoRow) -> Result<Vec<Exclusion>, StoreError> {
         let mut groups = BTreeSet::new();

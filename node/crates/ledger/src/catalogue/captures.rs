@@ -183,7 +183,7 @@ impl Captures {
 
     /// Selects the canonical capture of a video, as it will be once the batch is written. Returns whether there is one.
     pub fn show(&self, video: &mut VideoRow, batch: &mut Batch) -> Result<bool, StoreError> {
-        video.exclusions = self.approvals.exclusions(batch, video)?;
+        self.approvals.update_exclusions(batch, video)?;
         let mut among = Vec::new();
         let mut hidden = Vec::new();
         for (capture, row) in self.after(video, batch)? {
@@ -213,7 +213,7 @@ impl Captures {
             let before = (video.creator_id.clone(), video.site_tags().to_vec());
             describe(&self.store, video, &best.told.summary, batch)?;
             if (&before.0, &before.1[..]) != (&video.creator_id, video.site_tags()) {
-                video.exclusions = self.approvals.exclusions(batch, video)?;
+                self.approvals.update_exclusions(batch, video)?;
             }
         }
         video.unseen = self.approvals.unseen(batch, video)?;
@@ -494,18 +494,26 @@ impl Captures {
         only_details.truncate(1);
         let mut versions = if versions.is_empty() { only_details } else { versions };
         for version in versions.iter_mut().filter(|_| !video.exclusions.is_empty()) {
-            let mut open: Vec<_> =
-                version.groups.iter().copied().filter(|group| !video.is_rejected_in(group)).collect();
             let is_own = version.captures.iter().any(|capture| capture.author == self.me);
-            if open.is_empty() && is_own && video.stays_at_home() {
-                open.push(self.groups.local());
-            }
-            // A version without groups would count as a public one.
-            if !open.is_empty() {
-                version.groups = open;
-            }
+            version.groups = self.without_rejecting(video, std::mem::take(&mut version.groups), is_own);
         }
         Ok(versions)
+    }
+
+    /// Leaves out the groups that reject a video. If all do, the household keeps this node's own capture, or else all stay:
+    /// content without groups would count as public.
+    pub(super) fn without_rejecting(
+        &self,
+        video: &VideoRow,
+        groups: Vec<GroupId>,
+        is_own: bool,
+    ) -> Vec<GroupId> {
+        let open: Vec<_> = groups.iter().copied().filter(|group| !video.is_rejected_in(group)).collect();
+        match open.is_empty() {
+            false => open,
+            true if is_own && video.stays_at_home() => vec![self.groups.local()],
+            true => groups,
+        }
     }
 
     /// The time since which all groups of a video's captures reject it. No node copies or counts such a video.

@@ -61,11 +61,12 @@ impl Destinations {
         let VisibilityRules { catalogue, feeds, audience } = &self.visibility;
         // A page may show another capture, which has other groups. The stored row is the same for every caller.
         let Some(row) = catalogue.video(video)? else { return Ok(None) };
-        let ids = catalogue.groups_of_video(&row)?;
+        let ids = catalogue.groups_keeping(&row)?;
         if !catalogue.groups().let_talk(&ids, feature) {
             return Ok(None);
         }
-        let may_use_own = catalogue.is_public(&row)? && audience.publishes() != Publish::Nothing;
+        let may_use_own =
+            catalogue.is_public(&row)? && !row.stays_at_home() && audience.publishes() != Publish::Nothing;
         let mut own = self.group(viewer, feeds.home()).filter(|_| may_use_own);
         let mut groups = self.groups(viewer, &ids);
         for group in groups.iter_mut().chain(&mut own).filter(|group| group.access == Access::Open) {

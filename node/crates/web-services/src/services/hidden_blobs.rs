@@ -61,9 +61,12 @@ impl HiddenBlobs {
             return Ok(Arc::default());
         }
         let mut found = self.cache.lock().await;
-        let (number, now) = (self.catalogue.measures().number(), clock::steady());
+        let number = self.catalogue.measures().number() + self.catalogue.approvals().rejections_changed();
+        let now = clock::steady();
         let believed = FRESH_MS.max(found.took * SHARE);
         if found.number != number || now.ms_since(found.at) > believed {
+            // A rejection is counted before its rows are written.
+            drop(self.catalogue.store.changing());
             let blobs = Arc::new(self.find().await?);
             *found = Found { number, at: clock::steady(), took: clock::steady().ms_since(now), blobs };
         }

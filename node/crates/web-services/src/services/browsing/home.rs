@@ -36,7 +36,7 @@ impl Browsing {
         let catalogue = &self.visibility.catalogue;
         let mut rows = self.groups_in_order(viewer)?;
         for video in arrivals {
-            let groups = catalogue.groups_of_video(video)?;
+            let groups = catalogue.groups_keeping(video)?;
             // A video in none of these groups is visible to its owner or the admins, so it joins the household's.
             let mut at = 0;
             for (place, row) in rows.iter().enumerate().filter(|(_, row)| groups.contains(&row.group.id)) {
