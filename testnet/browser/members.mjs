@@ -1,4 +1,4 @@
-// Drives a real Chromium as users and a moderator: upload a video, play a list, report a video, answer the report, and review the upload of
+// Drives a real Chromium as users and a moderator: upload a video, play a list, report a video, delete a danmaku comment, answer the report, and review the upload of
 // a new user. Prints the results as JSON.
 
 import { SOUND, begin, openWithScript, sign, started, textOf } from "./session.mjs";
@@ -91,7 +91,17 @@ await page.click("#report > summary");
 await page.selectOption("#report select", "broken");
 await page.fill("#report textarea", "The sound is of another song.");
 await page.click("#report button");
-await page.waitForSelector("text=Thank you for your report.");
+await page.waitForSelector("#confirmation:has-text('Thank you for your report')");
+
+// Sends a danmaku comment, and deletes it.
+await page.click("#dm-fold > summary");
+await page.fill("#dm-text", "8888");
+await page.press("#dm-text", "Enter");
+await page.click("#danmaku li a");
+await page.waitForSelector("#comments .cmt.panel");
+shots.push(...(await takeShots(page, options.shots, { danmaku: page.url() })));
+await page.click("#comments .cmt.panel button[value=erase]");
+await page.waitForSelector("#danmaku li", { state: "detached" });
 
 // A new user uploads a file, which waits for a moderator.
 const kitsune = await person();

@@ -24,6 +24,8 @@ pub struct Card {
     pub state: Option<StateView>,
     /// Set only if it differs from the audience of the videos around it.
     pub audience: Option<String>,
+    /// `Hidden`, or another reason why this node shows it to fewer people. It replaces the audience.
+    pub restriction: Option<String>,
     /// Whether the original site has deleted the video, and this archive still has it.
     pub rescued: bool,
     pub why: Option<String>,

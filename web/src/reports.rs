@@ -20,6 +20,8 @@ pub struct ReportView {
     /// The details that the user wrote.
     pub text: String,
     pub by: String,
+    /// A visitor cannot read an answer.
+    pub is_from_visitor: bool,
     pub when: String,
     /// Name of the moderator, and the answer.
     pub answer: Option<(String, String)>,

@@ -109,6 +109,8 @@ pub struct PublicVideos {
 pub struct AudienceView {
     /// Whether everybody can.
     pub is_public: bool,
+    /// Whether this node shows the video to fewer people than its groups do.
+    pub is_restricted: bool,
     /// The audience in a few words.
     pub short: String,
     /// The audience as a sentence.

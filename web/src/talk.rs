@@ -9,6 +9,8 @@ pub struct Talk {
     pub count: u64,
     /// Threads, newest first.
     pub comments: Vec<Comment>,
+    /// The danmaku comment that the viewer has opened.
+    pub danmaku: Option<Comment>,
     /// Whether there are older comments that are not on the page.
     pub more: bool,
     pub comment_destination: DestinationNote,
@@ -78,6 +80,10 @@ pub struct Comment {
     pub reply_destination: DestinationNote,
     /// Names the groups that a deletion cannot reach. Empty if there are none.
     pub deletion_warning: String,
+    /// Whether other nodes would still show it after a moderator of this node has hidden it.
+    pub hides_only_here: bool,
+    /// The time in the video, for a danmaku comment: `1:38`.
+    pub moment: Option<String>,
     pub replies: Vec<Comment>,
 }
 

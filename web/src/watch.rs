@@ -106,12 +106,12 @@ pub struct WatchPage {
     pub is_adult: bool,
     /// Whether the viewer may mark the video as adult, or clear its mark.
     pub may_change_adult: bool,
+    /// The effect of an adult mark on this node, as a sentence.
+    pub adult_effect: String,
     /// Whether it is a personal video of this node that is not public. It has no dislikes and no reports.
     pub is_home_video: bool,
     /// Reasons for a report, with their texts.
     pub wrongs: Vec<(String, String)>,
-    /// Whether the viewer has just sent a report.
-    pub reported: bool,
     /// Groups of the video, without the node's own group.
     pub groups: Vec<GroupMark>,
     /// Videos that can play after this one, the best first.
@@ -318,6 +318,10 @@ impl WatchPage {
     pub(crate) fn in_short(&self) -> String {
         let text = if self.description.is_empty() { &self.title } else { &self.description };
         text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(160).collect()
+    }
+
+    pub(crate) fn audience_icon(&self) -> &'static str {
+        if self.audience.is_public && !self.audience.is_restricted { "people" } else { "lock" }
     }
 
     pub(crate) fn vote_icon(&self, which: &str) -> &'static str {

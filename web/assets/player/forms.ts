@@ -2,6 +2,7 @@
 
 /** The parts whose forms lead back to the same video. Removing it or choosing another version must end playback. */
 const PARTS = ".acts, #follow, #comments, #safe";
+const CONFIRMATION_MS = 12_000;
 
 export function startForms(): void {
   document.addEventListener("submit", (event) => {
@@ -18,7 +19,10 @@ export function startForms(): void {
     form.querySelector(".refusal")?.remove();
     fetch(form.action, { method: "POST", body, redirect: "manual" }).then(async (response) => {
       if (response.type === "opaqueredirect") finish(form, submitter);
-      else if (!(await showRefusal(form, response))) submitNormally();
+      else if (response.ok && "confirms" in form.dataset) {
+        showConfirmation(await parse(response));
+        finish(form, submitter);
+      } else if (!(await showRefusal(form, response))) submitNormally();
     }, submitNormally);
   });
   document.addEventListener("click", (event) => {
@@ -37,12 +41,28 @@ export function update(control: Element, address = location.href): void {
 
 /** Shows why the input was refused below its form. Returns false if the response needs its own page. */
 async function showRefusal(form: HTMLFormElement, response: Response): Promise<boolean> {
-  if (![400, 429].includes(response.status)) return false;
-  const page = new DOMParser().parseFromString(await response.text(), "text/html");
-  const textContent = page.querySelector("#say-it [role=alert], .blank > h1 + p")?.textContent;
+  if (![400, 403, 404, 429].includes(response.status)) return false;
+  const textContent = (await parse(response)).querySelector("#say-it [role=alert], .blank > h1 + p")?.textContent;
   if (!textContent) return false;
-  form.append(Object.assign(document.createElement("p"), { className: "refusal bad", role: "alert", textContent }));
+  const refusal = Object.assign(document.createElement("p"), { className: "refusal note bad", role: "alert", textContent });
+  form.append(refusal);
+  refusal.scrollIntoView({ block: "center" });
   return true;
+}
+
+/** Shows the message of a response at the edge of the window, because its form closes. */
+function showConfirmation(page: Document): void {
+  const [title, message] = [".blank > h1", ".blank > h1 + p"].map((part) => page.querySelector(part)?.textContent ?? "");
+  const note = Object.assign(document.createElement("p"), { id: "confirmation", className: "note ok", role: "status" });
+  document.querySelector("#confirmation")?.remove();
+  document.body.append(note);
+  note.append(Object.assign(document.createElement("b"), { textContent: title }), " ", message ?? "");
+  note.addEventListener("click", () => note.remove());
+  setTimeout(() => note.remove(), CONFIRMATION_MS);
+}
+
+async function parse(response: Response): Promise<Document> {
+  return new DOMParser().parseFromString(await response.text(), "text/html");
 }
 
 function finish(form: HTMLFormElement, button: HTMLButtonElement): void {
@@ -50,10 +70,10 @@ function finish(form: HTMLFormElement, button: HTMLButtonElement): void {
   if (!form.closest("#details-edit")) form.reset();
   form.closest("details.reply")?.removeAttribute("open");
   if (!button.hasAttribute("aria-pressed")) form.closest("#more")?.removeAttribute("open");
-  update(button, form.action.endsWith("/report") ? withParameter("reported", "1") : undefined);
+  update(button);
 }
 
-function withParameter(name: string, value: string): string {
+export function withParameter(name: string, value: string): string {
   const url = new URL(location.href);
   url.searchParams.set(name, value);
   return url.href;

@@ -15,20 +15,21 @@ const NEAR_END_PX = 100;
 /** After a seek, browsers can report a slightly earlier time. */
 const ROUNDING_MS = 5;
 
-export class TimedList {
-  private lines: Line[] = [];
+export class TimedList<L extends Line = Line> {
+  private lines: L[] = [];
   /** The range of the lines that have rows. */
   private from = 0;
   private to = 0;
   /** The scroll position that this class set last. Any other position comes from the viewer. */
   private top = 0;
 
-  /** `current` returns the index of the line to mark, or -1. */
+  /** `current` returns the index of the line to mark, or -1. `extra` returns an element for the end of a row. */
   constructor(
     private readonly player: Player,
     private readonly list: HTMLElement,
     private readonly follow: HTMLInputElement,
     private readonly current: (lines: Line[]) => number = (lines) => lineAt(lines, player.video.currentTime),
+    private readonly extra?: (line: L) => HTMLElement | undefined,
   ) {
     for (const event of ["timeupdate", "seeking"]) player.video.addEventListener(event, () => this.mark());
     follow.addEventListener("change", () => this.mark());
@@ -39,7 +40,7 @@ export class TimedList {
   }
 
   /** Replaces the lines, which are ordered by time. The list starts at the line `first`, or at the current one. */
-  show(lines: Line[], first = this.current(lines)): void {
+  show(lines: L[], first = this.current(lines)): void {
     this.lines = lines;
     this.fill(first);
     this.reveal(this.row(Math.max(0, first)));
@@ -139,6 +140,8 @@ export class TimedList {
       const row = document.createElement("li");
       const time = Object.assign(document.createElement("button"), { type: "button", tabIndex: -1, textContent: clock(line.t_ms / 1000) });
       row.append(time, Object.assign(document.createElement("span"), { dir: "auto", textContent: line.text }));
+      const extra = this.extra?.(line);
+      if (extra) row.append(extra);
       return row;
     });
   }

@@ -435,8 +435,11 @@ impl Accounts {
             self.positions.clear(id, None, &mut batch)?;
             self.app_settings.clear(id, &mut batch)?;
             self.user_requests.clear(id, &mut batch)?;
-            for (key, _) in
-                self.store.scan(&REPORTS, b"", None, usize::MAX)?.iter().filter(|(_, row)| row.by == *id)
+            for (key, _) in self
+                .store
+                .scan(&REPORTS, b"", None, usize::MAX)?
+                .iter()
+                .filter(|(_, row)| row.by == Some(*id))
             {
                 batch.remove(&REPORTS, key);
             }

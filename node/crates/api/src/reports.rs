@@ -1,8 +1,10 @@
-//! Reports by users, and the moderators' answers.
+//! Reports by users and visitors, and the moderators' answers.
+
+use std::net::SocketAddr;
 
 use axum::{
     Json,
-    extract::{Path, Query},
+    extract::{ConnectInfo, Path, Query},
     http::StatusCode,
 };
 use horahora_storage::tables::ReportRow;
@@ -23,11 +25,12 @@ use crate::types::{
 
 pub(crate) async fn report(
     reports: Service<Reports>,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
     Path(id): Path<String>,
     caller: Caller,
     Json(reported): Json<Reported>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let id = reports.submit(&caller, &id, &reported).await?;
+    let id = reports.submit(&caller, from.ip(), &id, &reported).await?;
     Ok((StatusCode::CREATED, Json(Id { id })))
 }
 

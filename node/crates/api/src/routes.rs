@@ -505,7 +505,7 @@ fn talk() -> Vec<Op> {
             .takes::<bodies::Reason>()
             .done()
             .fails(400, "bad-text")
-            .fails(403, "account-needed, not-allowed, not-a-member")
+            .fails(403, "account-needed, not-a-member")
             .fails(404, "unknown-act, unknown-video")
             .fails(429, "too-much"),
         get("/api/v1/videos/{video}/danmaku", Watching.of(Subject::Video), comments::danmaku)
@@ -524,7 +524,7 @@ fn talk() -> Vec<Op> {
             .fails(409, "destination-changed")
             .fails(429, "too-much"),
         post("/api/v1/videos/{video}/view", Watching.of(Subject::Video), comments::view).done(),
-        post("/api/v1/videos/{video}/reports", Viewer.of(Subject::Video), reports::report)
+        post("/api/v1/videos/{video}/reports", Watching.of(Subject::Video), reports::report)
             .takes::<Reported>()
             .gives::<Id>(201)
             .fails(400, "bad-report")

@@ -18,7 +18,7 @@ use horahora_user_actions::{
     services::{
         names::Names,
         video_records::VideoRecords,
-        visibility::VisibleVideo,
+        visibility::{Viewer, VisibleVideo},
         visible_comments::{MAX_COMMENTS, VisibleComments},
     },
 };
@@ -26,9 +26,9 @@ use horahora_web::{Comment, Talk, tr};
 use horahora_web_services::{
     Service,
     error::ApiError,
-    format::{ago, count},
+    format::{ago, count, duration},
     services::comments::{Comments, post_id, why_gone},
-    state::{auth::Auth, viewer::PathVideo},
+    state::{auth::Auth, frame::Frames, viewer::PathVideo},
 };
 use serde::Deserialize;
 
@@ -36,6 +36,7 @@ use crate::{
     PageResult,
     destinations::Notes,
     extract::Visit,
+    outcomes::Outcome,
     show_error,
     watch::{VideoPresentation, watch_page},
     watch_path,
@@ -61,6 +62,7 @@ pub(crate) async fn form(
     comments: Service<Comments>,
     community: Service<Community>,
     video_presentation: VideoPresentation,
+    frames: Frames,
     Visit { headers, caller, .. }: Visit,
     PathVideo(video): PathVideo,
 
@@ -69,8 +71,14 @@ pub(crate) async fn form(
     let (mut audited, destination) = (None, form.destination.as_deref());
     let (done, place) = match form.what.as_str() {
         "erase" | "remove" => {
-            let done = comments.remove(&caller, &post_id(&form.target)?, &form.reason).await;
-            (done.map(|done| audited = done), "#comments".to_owned())
+            let target = post_id(&form.target)?;
+            let done = comments.remove(&caller, &target, &form.reason).await;
+            // A removed comment may leave the page.
+            let danmaku = community.said(&target)?.filter(|row| moment_ms(row).is_some());
+            (
+                done.map(|done| audited = done),
+                danmaku.as_ref().map_or_else(|| "#comments".to_owned(), post_place),
+            )
         }
         "vote" => {
             let vote = match form.vote.as_str() {
@@ -98,7 +106,7 @@ pub(crate) async fn form(
             let to = format!("{}{place}", watch_path(&video));
             Ok((audited.map(axum::Extension), Redirect::to(&to)).into_response())
         }
-        Err(error) if error.status.is_client_error() => {
+        Err(error) if error.status.is_client_error() && form.what == "comment" => {
             // Show the text again, so that it is not lost.
             let mut page = watch_page(&video_presentation, &video, &headers).await?;
             let parent = form.reply_to.parse::<Cid>().ok();
@@ -110,8 +118,17 @@ pub(crate) async fn form(
             page.talk.error = Some(error.said());
             show_error(error.status, horahora_web::watch(&page))
         }
-        Err(error) => Err(error),
+        Err(error) => {
+            let outcome = Outcome { frames: &frames, headers: &headers, back: Some(watch_path(&video)) };
+            outcome.refuse(tr("message-unchanged"), error)
+        }
     }
+}
+
+/// The end of the address at which the watch page shows a post.
+pub(super) fn post_place(row: &PostRow) -> String {
+    let query = moment_ms(row).map(|_| format!("?danmaku={}", row.id)).unwrap_or_default();
+    format!("{query}#c-{}", row.id)
 }
 
 horahora_web_services::services! {
@@ -168,6 +185,20 @@ pub(super) fn talk(
     })
 }
 
+/// The danmaku comment with this ID, if the viewer may see it. A video can have too many to list them all with their forms.
+pub(super) fn chosen_danmaku(
+    services: &Discussion,
+    viewer: Viewer,
+    video: &VisibleVideo,
+    id: Option<&str>,
+) -> Result<Option<Comment>, ApiError> {
+    let Some(id) = id.and_then(|id| id.parse().ok()) else { return Ok(None) };
+    let row = services.visible_comments.post(viewer, video, &id)?.filter(|row| moment_ms(row).is_some());
+    let Some(row) = row else { return Ok(None) };
+    let notes = Notes { community: &services.community, viewer, video: &video.id };
+    Ok(Some(comment(services, &row, viewer.user, form_notes(services, &notes, &row)?)))
+}
+
 /// Comments with their replies. A reply to a reply belongs to the thread of the first comment. The newest thread comes first.
 /// Within a thread the oldest reply comes first.
 fn threads(
@@ -178,13 +209,12 @@ fn threads(
 ) -> Result<Vec<Comment>, ApiError> {
     let mut by_groups = BTreeMap::new();
     for row in rows {
-        if let Entry::Vacant(new) = by_groups.entry(&row.groups) {
-            new.insert((notes.post(Subject::Reply(&row.groups))?, notes.deletion(&row.groups)?));
+        if let Entry::Vacant(new) = by_groups.entry((&row.groups, row.home)) {
+            new.insert(form_notes(services, notes, row)?);
         }
     }
     let with_notes = |row: &PostRow| {
-        let (reply_destination, deletion_warning) = by_groups.get(&row.groups).cloned().unwrap_or_default();
-        Comment { reply_destination, deletion_warning, ..comment(services, row, me) }
+        comment(services, row, me, by_groups.get(&(&row.groups, row.home)).cloned().unwrap_or_default())
     };
     // Oldest first, so that a comment is known before its replies. A reply to an unknown comment starts a thread.
     let mut roots: BTreeMap<Cid, Cid> = BTreeMap::new();
@@ -206,7 +236,17 @@ fn threads(
     Ok(roots.filter(|root| !root.replies.is_empty() || root.gone.as_ref() != Some(&taken_back)).collect())
 }
 
-fn comment(services: &Discussion, row: &PostRow, me: Option<NodeId>) -> Comment {
+/// A comment with only the notes of its forms, which are the same for all posts of a node in the same groups.
+fn form_notes(services: &Discussion, notes: &Notes<'_>, row: &PostRow) -> Result<Comment, ApiError> {
+    Ok(Comment {
+        reply_destination: notes.post(Subject::Reply(&row.groups))?,
+        deletion_warning: notes.deletion(&row.groups)?,
+        hides_only_here: services.community.removal_groups(row)?.is_empty(),
+        ..Comment::default()
+    })
+}
+
+fn comment(services: &Discussion, row: &PostRow, me: Option<NodeId>, notes: Comment) -> Comment {
     let text = match &row.what {
         PostContent::Comment { text, .. } | PostContent::Danmaku { text, .. } => text.clone(),
         PostContent::Vote(_) | PostContent::Erase { .. } => String::new(),
@@ -225,7 +265,17 @@ fn comment(services: &Discussion, row: &PostRow, me: Option<NodeId>) -> Comment 
         gone,
         who: row.who.to_string(),
         mine: me == Some(row.who),
-        ..Comment::default()
+        // The list beside the player rounds down too.
+        moment: moment_ms(row).map(|ms| duration(ms - ms % 1_000)),
+        ..notes
+    }
+}
+
+/// The time in the video, if the post is a danmaku comment.
+fn moment_ms(row: &PostRow) -> Option<u64> {
+    match row.what {
+        PostContent::Danmaku { at_ms, .. } => Some(at_ms),
+        PostContent::Comment { .. } | PostContent::Vote(_) | PostContent::Erase { .. } => None,
     }
 }
 

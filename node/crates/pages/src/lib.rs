@@ -9,7 +9,10 @@ use horahora_archive::safety::{Safety, SafetyState};
 use horahora_ledger::{feeds::Feeds, groups::Groups, listed_files};
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::tables::State as JobState;
-use horahora_user_actions::services::{video_records::VideoRecords, visibility::VisibleVideo};
+use horahora_user_actions::services::{
+    video_records::VideoRecords,
+    visibility::{VisibilityRules, VisibleVideo},
+};
 use horahora_web::{Card, GroupMark, StateView, Text};
 use horahora_web_services::{
     Service,
@@ -70,6 +73,7 @@ pub mod messages;
 mod moderate;
 mod named_video;
 mod nodes;
+mod outcomes;
 mod outlook;
 mod overview;
 mod people;
@@ -81,6 +85,7 @@ mod reports;
 mod request_options;
 mod requests;
 mod restore;
+mod restrictions;
 pub mod routes;
 mod safety;
 mod search;
@@ -115,8 +120,8 @@ pub(crate) struct PageOptions {
     pub(crate) copy: Option<String>,
     /// Second at which playback begins.
     pub(crate) t: Option<String>,
-    /// Set after a report was sent.
-    pub(crate) reported: Option<String>,
+    /// ID of the danmaku comment that is shown with its actions.
+    pub(crate) danmaku: Option<String>,
     /// `all` to show all comments from the original site.
     pub(crate) replies: Option<String>,
 }
@@ -127,6 +132,7 @@ horahora_web_services::services! {
         groups: Service<Groups>,
         safety: Service<Safety>,
         video_records: Service<VideoRecords>,
+        visibility: Service<VisibilityRules>,
     }
 }
 
@@ -167,6 +173,7 @@ fn card(services: &Cards, video: &VisibleVideo) -> Card {
             .ok()
             .flatten()
             .map(String::from),
+        restriction: services.visibility.restriction(video).ok().flatten().and_then(restrictions::badge),
         rescued: video.gone.is_some() && assessment.is_some_and(|found| found.has_any_copy()),
         state: safety
             .filter(|_| video.state.ended())

@@ -6,10 +6,7 @@ use axum::{
     http::StatusCode,
 };
 use horahora_accounts::Rank;
-use horahora_ledger::{
-    groups::{Groups, Visibility},
-    measures::EffectiveMeasure,
-};
+use horahora_ledger::{groups::Groups, measures::EffectiveMeasure};
 use horahora_protocol::{
     NodeKey,
     moderation::{Action, Target},
@@ -32,13 +29,14 @@ use horahora_web_services::{
         decisions::{Decisions, Hide, NewMeasure, node_of, spelled},
         videos::Videos,
     },
-    state::viewer::PathVideo,
+    state::{frame::Frames, viewer::PathVideo},
 };
 use serde::Deserialize;
 
 use crate::{
     PageResult, creators,
     extract::Visit,
+    outcomes::Outcome,
     people::{PeopleOverview, people_page},
     redirect, redirect_audited, show_error, watch_path,
 };
@@ -79,15 +77,23 @@ pub(crate) struct AdultForm {
 /// `POST /watch/{video}/adult`
 pub(crate) async fn set_adult(
     decisions: Service<Decisions>,
-    Visit { caller, .. }: Visit,
+    visibility: Service<VisibilityRules>,
+    frames: Frames,
+    Visit { headers, viewer, .. }: Visit,
     PathVideo(video): PathVideo,
     Form(form): Form<AdultForm>,
 ) -> PageResult {
-    let viewer = caller.viewer();
     let done = decisions.set_adult(viewer, &video, form.adult).await?;
     // An uploader from whom adult videos are hidden may have lost this page.
-    let to = if viewer.sees() < Visibility::Adults { "/".to_owned() } else { watch_path(&video) };
-    redirect_audited(done, &to)
+    let back = visibility.shows(viewer, &video)?.then(|| watch_path(&video));
+    let (title, message) = match (form.adult, decisions.adult_state(viewer, &video)?.is_adult) {
+        (true, _) => (tr("adult-done"), crate::restrictions::adult_effect(visibility.adult_effect(&video)?)),
+        (false, false) => (tr("adult-cleared"), tr("adult-cleared-effect").into()),
+        (false, true) => (tr("adult-cleared"), tr("adult-cleared-site").into()),
+    };
+    let mut response = Outcome { frames: &frames, headers: &headers, back }.confirm(title, message)?;
+    response.extensions_mut().insert(done);
+    Ok(response)
 }
 
 /// `POST /watch/{video}/hide`

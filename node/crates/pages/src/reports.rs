@@ -1,6 +1,11 @@
 //! The forms that report videos and comments, and the moderators' list of reports.
 
-use axum::{Form, extract::Path, http::StatusCode};
+use std::net::SocketAddr;
+
+use axum::{
+    Form,
+    extract::{ConnectInfo, Path},
+};
 use horahora_protocol::community::PostContent;
 use horahora_storage::tables::ReportRow;
 use horahora_user_actions::{
@@ -14,15 +19,17 @@ use horahora_web_services::{
     error::ApiError,
     format::ago,
     services::{
-        reports::{GivenAnswer, Reported, Reports as ReportsService},
+        reports::{GivenAnswer, Reported, Reports as ReportsService, reporter_name, reporting_user},
         videos::Videos,
     },
-    state::frame::{Frames, message_page},
+    state::frame::Frames,
 };
 
 use crate::{
     PageResult,
+    comments::post_place,
     extract::Visit,
+    outcomes::Outcome,
     people::{PeopleOverview, show_problem},
     redirect, redirect_audited, watch_path,
 };
@@ -36,18 +43,17 @@ pub(crate) async fn form(
     videos: Service<Videos>,
     frames: Frames,
     Visit { headers, caller, .. }: Visit,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
     Path(id): Path<String>,
-
     Form(reported): Form<Reported>,
 ) -> PageResult {
-    let to = watch_path(&videos.get(caller.viewer(), &id)?);
-    match reports.submit(&caller, &id, &reported).await {
-        Ok(_) => redirect(&format!("{to}?reported=1")),
-        Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let title = &tr("message-report").to_string();
-            Ok(message_page(&frames, &headers, error.status, title, &error.said(), "needs-operator"))
-        }
-        Err(error) => Err(error),
+    let back = Some(watch_path(&videos.get(caller.viewer(), &id)?));
+    let outcome = Outcome { frames: &frames, headers: &headers, back };
+    let next =
+        if reporting_user(&caller).is_some() { tr("report-sent-user") } else { tr("report-sent-visitor") };
+    match reports.submit(&caller, from.ip(), &id, &reported).await {
+        Ok(_) => outcome.confirm(tr("report-sent"), next.into()),
+        Err(error) => outcome.refuse(tr("message-report"), error),
     }
 }
 
@@ -99,8 +105,8 @@ pub(super) fn report_view(
     row: &ReportRow,
 ) -> Result<ReportView, ApiError> {
     let video = visibility.video(viewer, &row.video)?;
-    let place = row.comment.map(|comment| format!("#c-{comment}")).unwrap_or_default();
     let post = row.comment.map(|act| community.said(&act)).transpose()?.flatten();
+    let place = post.as_ref().map(post_place).unwrap_or_default();
     Ok(ReportView {
         id: id.to_owned(),
         href: video.as_ref().map(|video| format!("{}{place}", watch_path(video))),
@@ -111,7 +117,8 @@ pub(super) fn report_view(
         }),
         kind: kind_words(&row.kind),
         text: row.text.clone(),
-        by: row.by_name.clone(),
+        by: reporter_name(row),
+        is_from_visitor: row.by.is_none(),
         when: ago(row.at.0),
         answer: row.answer.as_ref().map(|answer| (actor(&answer.by), answer.text.clone())),
     })

@@ -47,7 +47,7 @@ pub fn all() -> Routes {
         .post("/watch/{video}/delete", Admin.of(Subject::Video), deletion::form)
         .get("/watch/{video}/deletion", Admin.of(Subject::Video), deletion::page)
         .post("/watch/{video}/deletion", Admin.of(Subject::Video), deletion::stop)
-        .post("/watch/{video}/report", Viewer.of(Subject::Video), reports::form)
+        .post("/watch/{video}/report", Watching.of(Subject::Video), reports::form)
         .post("/watch/{video}/keep", Admin.of(Subject::Video), watch::keep)
         .post("/watch/{video}/say", Viewer.of(Subject::Video), comments::form)
         .post("/watch/{video}/let-go", Admin.of(Subject::Video), watch::let_go)

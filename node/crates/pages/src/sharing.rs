@@ -338,7 +338,8 @@ pub(super) async fn audience(
         let needs_own_group = !is_public && !joined.iter().any(|view| view.group.public);
         changes.extend(needs_own_group.then(|| ("public".to_owned(), tr("audience-publish").into())));
     }
-    Ok(AudienceView { is_public, short, sentence, note, changes, withdrawal })
+    let view = AudienceView { is_public, is_restricted: false, short, sentence, note, changes, withdrawal };
+    Ok(crate::restrictions::narrow(view, services.visibility.restriction(video)?))
 }
 
 horahora_web_services::services! {

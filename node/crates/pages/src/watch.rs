@@ -72,7 +72,7 @@ use horahora_web_services::{
 
 use crate::{
     PageOptions, PageResult,
-    comments::{Discussion, talk},
+    comments::{Discussion, chosen_danmaku, talk},
     creator_path,
     deletion::{DeletionNotice, deletion},
     extract::Visit,
@@ -178,6 +178,7 @@ pub(crate) async fn watch(
     let adult = services.decisions.adult_state(viewer, &row)?;
     page.is_adult = adult.is_adult;
     page.may_change_adult = adult.may_change;
+    page.adult_effect = crate::restrictions::adult_effect(services.visibility.adult_effect(&row)?);
     if let Some(first) = page.first.as_mut().filter(|_| view.t.is_some()) {
         first.segments.clear();
     }
@@ -187,7 +188,8 @@ pub(crate) async fn watch(
     page.find = (is_missing || (page.unverified && viewer.is_insider()))
         .then(|| horahora_web_services::services::finding::find_path(&row.id));
     page.awaits_import = viewer.is_insider() && services.listed_files.is_waiting(&row)?;
-    page.reported = view.reported.is_some();
+    page.talk.danmaku =
+        chosen_danmaku(&services.video_presentation.discussion, viewer, &row, view.danmaku.as_deref())?;
     page.share_links = crate::library_share_links::video_menu(
         &services.auth,
         &services.link_sharing,

@@ -77,7 +77,8 @@ const VIDEO_TABLES: [usize; 10] = [
     index_of("sole_viewers"),
 ];
 /// Tables that decide which texts of a video are searched. Their keys are a video's id, or begin with it and a zero.
-const TEXT_TABLES: [usize; 3] = [index_of("videos"), index_of("said"), index_of("dropped")];
+const TEXT_TABLES: [usize; 4] =
+    [index_of("videos"), index_of("said"), index_of("hidden_posts"), index_of("dropped")];
 /// One row of this table decides who sees all videos of a group.
 const GROUP_VIEWERS_TABLE: usize = index_of("group_viewers");
 const HOLDINGS_TABLE: usize = index_of("holdings");

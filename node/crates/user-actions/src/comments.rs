@@ -7,6 +7,7 @@ use horahora_accounts::{Throttle, UserRow};
 use horahora_archive::audience::Audience;
 use horahora_ledger::{
     catalogue::Catalogue,
+    events::Event,
     feeds::{Feeds, FeedsError, membership::local_group},
     group_mirrors::posts::leave_with_copies,
 };
@@ -19,9 +20,10 @@ use horahora_protocol::{
     step_limit::StepLimit,
 };
 use horahora_storage::{
-    db::StoreError,
+    db::{StoreError, Table},
     tables::{
-        Block, POST_KEYS, POSTS, PostRow, TALLIES, Tally, VOTES, VideoRow, VoteRow, post_prefix, vote_key,
+        Block, Gone, POST_KEYS, POSTS, PostRow, TALLIES, Tally, VOTES, VideoRow, VoteRow, post_prefix,
+        vote_key,
     },
 };
 use horahora_system::{boxed, clock, tasks::Tasks};
@@ -34,6 +36,8 @@ pub mod destinations;
 
 use destinations::{Destination, Destinations, Subject};
 
+/// Posts of other nodes that are hidden only on this node, under `video ‖ 0 ‖ post`.
+const HIDDEN_POSTS: Table<Gone> = Table::named("hidden_posts");
 /// Videos per entry that counts views.
 const VIEWED_VIDEOS: StepLimit = StepLimit::new("viewed videos", limits::VIEWED, 1..=4);
 /// Delay before new views are sent to other nodes.
@@ -72,11 +76,6 @@ pub enum CommunityError {
     /// The user is blocked by a moderator.
     #[error("The moderators of this node hide your posts: {0}")]
     Silenced(String),
-    /// Only other moderators can hide this post.
-    #[error(
-        "Only moderators of the node where it was posted, or of an admin node of the group, can hide it."
-    )]
-    NotAllowed,
     /// It could not be published.
     #[error(transparent)]
     Feeds(#[from] FeedsError),
@@ -180,30 +179,36 @@ impl Community {
         Ok(id)
     }
 
-    /// Hides a post on behalf of a moderator.
+    /// Hides a post on behalf of a moderator: in the groups in which this node may do that, or else only on this node.
     ///
     /// # Errors
-    /// If the post is unknown, or this node may not hide it.
+    /// If the post is unknown, or the reason is too long.
     #[boxed]
-    pub async fn remove(&self, target: &Cid, reason: &str) -> Result<PostRow, CommunityError> {
+    pub async fn remove(&self, target: &Cid, reason: &str) -> Result<(), CommunityError> {
         if reason.len() > limits::REASON_BYTES {
             return Err(CommunityError::Text("The reason is too long. The limit is 1,024 bytes."));
         }
         let row = self.said(target)?.ok_or(CommunityError::Unknown)?;
+        let (groups, reason) = (self.removal_groups(&row)?, reason.to_owned());
+        if !groups.is_empty() {
+            return self.publish(&groups, Body::Removal(Removal { v: 1, target: *target, reason })).await;
+        }
+        self.catalogue.store.put(&HIDDEN_POSTS, &hidden_key(&row), &Gone::Removed(reason))?;
+        self.catalogue.store.durable().await?;
+        self.catalogue.events.emit(Event::Posts(Some(row.video)));
+        Ok(())
+    }
+
+    /// The groups in which a removal by this node counts: it must be the post's home, or an admin of the group.
+    pub fn removal_groups(&self, row: &PostRow) -> Result<Vec<GroupId>, StoreError> {
         let destination =
             self.destinations.of(Viewer::VISITOR, &row.video, Subject::Deletion(&row.groups))?;
-        let mut groups = destination.ok_or(CommunityError::Unknown)?.ids();
-        // A removal counts only if this node is the post's home, or an admin of one of its groups.
+        let mut groups = destination.map(|destination| destination.ids()).unwrap_or_default();
         groups.retain(|group| {
             row.home == self.feeds.me()
                 || (row.groups.contains(group) && self.catalogue.groups().role(group) == Some(Role::Admin))
         });
-        if groups.is_empty() {
-            return Err(CommunityError::NotAllowed);
-        }
-        self.publish(&groups, Body::Removal(Removal { v: 1, target: *target, reason: reason.to_owned() }))
-            .await?;
-        Ok(row)
+        Ok(groups)
     }
 
     /// Counts a view. `from` is the viewer's address; repeated views from there within half an hour count once.
@@ -244,15 +249,20 @@ impl Community {
     /// A single post.
     pub fn said(&self, act: &Cid) -> Result<Option<PostRow>, StoreError> {
         let key: Option<Block> = self.catalogue.store.get(&POST_KEYS, &act.to_bytes())?;
-        key.map(|Block(key)| self.catalogue.store.get(&POSTS, &key)).transpose().map(Option::flatten)
+        let row = key.map(|Block(key)| self.catalogue.store.get(&POSTS, &key)).transpose()?.flatten();
+        row.map(|row| self.with_local_removal(row)).transpose()
+    }
+
+    /// A post on a video, with the groups that show it.
+    pub fn post_on(&self, video: &VideoId, post: &Cid) -> Result<Option<PostRow>, StoreError> {
+        let Some(mut row) = self.said(post)?.filter(|row| row.video == *video) else { return Ok(None) };
+        leave_with_copies(&self.catalogue, video, std::slice::from_mut(&mut row))?;
+        Ok(Some(row))
     }
 
     /// The groups that show a post on a video.
     pub fn groups_of_post(&self, video: &VideoId, post: &Cid) -> Result<Vec<GroupId>, CommunityError> {
-        let mut rows = [self.said(post)?.filter(|row| row.video == *video).ok_or(CommunityError::Unknown)?];
-        leave_with_copies(&self.catalogue, video, &mut rows)?;
-        let [row] = rows;
-        Ok(row.groups)
+        Ok(self.post_on(video, post)?.ok_or(CommunityError::Unknown)?.groups)
     }
 
     /// Whether the groups of a video allow this type of post.
@@ -262,9 +272,17 @@ impl Community {
 
     fn posts(&self, video: &VideoId, kind: u8, limit: usize) -> Result<Vec<PostRow>, StoreError> {
         let rows = self.catalogue.store.scan(&POSTS, &post_prefix(video, kind), None, limit)?;
-        let mut posts: Vec<_> = rows.into_iter().map(|(_, row)| row).collect();
+        let mut posts =
+            rows.into_iter().map(|(_, row)| self.with_local_removal(row)).collect::<Result<Vec<_>, _>>()?;
         leave_with_copies(&self.catalogue, video, &mut posts)?;
         Ok(posts)
+    }
+
+    fn with_local_removal(&self, mut row: PostRow) -> Result<PostRow, StoreError> {
+        if row.gone.is_none() {
+            row.gone = self.catalogue.store.get(&HIDDEN_POSTS, &hidden_key(&row))?;
+        }
+        Ok(row)
     }
 
     fn destination_of(
@@ -318,6 +336,10 @@ impl Community {
         }
         Ok(())
     }
+}
+
+fn hidden_key(row: &PostRow) -> Vec<u8> {
+    [row.video.as_str().as_bytes(), &[0], &row.id.to_bytes()].concat()
 }
 
 fn check(what: &PostContent) -> Result<(), CommunityError> {

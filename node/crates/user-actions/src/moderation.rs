@@ -1,6 +1,6 @@
 //! Moderation on this node: blocks and takedowns, trust in the lists of other nodes, reports by users, and the moderation log.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_protocol::Timestamp;
 use horahora_storage::{
@@ -13,7 +13,7 @@ mod measures;
 mod reports;
 
 pub use measures::{Decision, List, MAX_TRUST, MeasureError, Measures};
-pub use reports::{About, KINDS, ReportError};
+pub use reports::{About, KINDS, ReportError, Reporter};
 
 /// Maximum length of a reason or log entry in characters.
 const LETTERS: usize = 500;
@@ -22,12 +22,13 @@ const LETTERS: usize = 500;
 #[derive(Debug, Clone)]
 pub struct Moderation {
     store: Store,
+    visitors: Arc<reports::Visitors>,
 }
 
 impl Moderation {
     #[must_use]
     pub fn new(store: Store) -> Self {
-        Self { store }
+        Self { store, visitors: Arc::new(reports::Visitors::new()) }
     }
 
     /// Adds an entry to the moderation log. `said` contains the text in each language, by language code.

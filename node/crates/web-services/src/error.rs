@@ -252,7 +252,6 @@ impl From<CommunityError> for ApiError {
             CommunityError::Silenced(reason) => Self::new(StatusCode::FORBIDDEN, "silenced", message)
                 .with_text(tr("error-silenced").with("reason", reason)),
             CommunityError::Off(_) => Self::new(StatusCode::FORBIDDEN, "talk-off", message),
-            CommunityError::NotAllowed => Self::new(StatusCode::FORBIDDEN, "not-allowed", message),
             CommunityError::DestinationChanged => {
                 Self::new(StatusCode::CONFLICT, "destination-changed", message)
             }
@@ -269,10 +268,14 @@ impl From<CommunityError> for ApiError {
 impl From<ReportError> for ApiError {
     fn from(error: ReportError) -> Self {
         let message = error.to_string();
+        let too_much =
+            |text| Self::new(StatusCode::TOO_MANY_REQUESTS, "too-much", message.clone()).with_text(text);
         match error {
             ReportError::Kind | ReportError::Text => Self::bad("bad-report", message),
-            ReportError::Many => Self::new(StatusCode::TOO_MANY_REQUESTS, "too-much", message)
-                .with_text(tr("error-many-reports")),
+            ReportError::Many => too_much(tr("error-many-reports")),
+            ReportError::TooFast => too_much(tr("error-reports-too-fast")),
+            ReportError::ManyFromNetwork => too_much(tr("error-many-reports-network")),
+            ReportError::ManyFromVisitors => too_much(tr("error-many-reports-visitors")),
             ReportError::Unknown => Self::not_found("unknown-report", message),
             ReportError::Store(error) => error.into(),
         }

@@ -124,6 +124,20 @@ async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
         }
         assert_eq!(in_app(&node, "kim").await.contains("mild"), !is_adult);
     }
+    assert_page_follows_the_mark(&moderator, "/watch/niconico%3Asm1").await;
+}
+
+async fn assert_page_follows_the_mark(moderator: &Browser<'_>, path: &str) {
+    for (value, confirmation, audience) in [
+        ("true", "This node hides adult videos from visitors", "Visible to: Accounts, adults only"),
+        ("false", "no longer marked as adult", "Visible to: Everybody"),
+    ] {
+        let done = moderator.form(&format!("{path}/adult"), &[("adult", value)]).await.html().await;
+        assert!(done.contains(confirmation), "{done}");
+        let page = moderator.get(path).await.html().await;
+        assert!(page.contains(audience), "{page}");
+        assert_eq!(page.contains("Anybody who knows"), value == "false", "{page}");
+    }
 }
 
 #[tokio::test]
@@ -152,7 +166,7 @@ async fn marks_reach_members_mirrors_and_their_followers() {
     let in_path = id.replace(':', "%3A");
     let (video, page) = (format!("/api/v1/videos/{in_path}"), format!("/watch/{in_path}"));
     assert!(uploader.get(&page).await.html().await.contains("Mark as adult"));
-    for (value, status) in [("true", StatusCode::SEE_OTHER), ("false", StatusCode::FORBIDDEN)] {
+    for (value, status) in [("true", StatusCode::OK), ("false", StatusCode::FORBIDDEN)] {
         assert_eq!(uploader.form(&format!("{page}/adult"), &[("adult", value)]).await.status(), status);
     }
     member.cli_json(&["audience", &id, "--group", "Source"]).await.unwrap();

@@ -13,6 +13,7 @@ use crate::support::{
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
+const PAGE: &str = "/watch/niconico%3Asm1";
 
 async fn comments(node: &Node) -> Value {
     node.get_as_admin(&format!("{VIDEO}/comments")).await.unwrap_or_default()
@@ -112,13 +113,75 @@ async fn comments_and_votes_reach_the_other_members() {
             "{body}"
         );
     }
+    assert_danmaku_are_moderated_like_comments([attic, barn], &ada, &bob).await;
+    assert_member_hides_only_on_its_node([attic, barn], &ada, &bob).await;
     // A node without a common group receives nothing.
     assert!(cellar.get_as_admin(VIDEO).await.is_err());
 }
 
+async fn until_drawn(node: &Node, text: &str, is_drawn: bool) {
+    let agrees = async || {
+        Ok(node.get_as_admin(&format!("{VIDEO}/danmaku")).await?.to_string().contains(text) == is_drawn)
+    };
+    node.until(&format!("{text} is drawn: {is_drawn}"), agrees).await.unwrap();
+}
+
+/// `ada` is a viewer on the admin's node, and `bob` a moderator on the member's.
+async fn assert_danmaku_are_moderated_like_comments(
+    [attic, barn]: [&Node; 2],
+    ada: &Browser<'_>,
+    bob: &Browser<'_>,
+) {
+    let admin = Browser::admin(attic).await;
+    for (author, remover, action, note) in
+        [(ada, ada, "erase", "Deleted by its author"), (bob, &admin, "remove", "Hidden by a moderator")]
+    {
+        let text = format!("danmaku to {action}");
+        let id = sent(author, "/danmaku", json!({ "at_ms": 2_000, "text": text })).await["id"].take();
+        let id = id.as_str().unwrap();
+        for node in [attic, barn] {
+            until_drawn(node, &text, true).await;
+        }
+        let address = format!("{PAGE}?danmaku={id}");
+        sent(ada, "/reports", json!({ "kind": "spam", "comment": id })).await;
+        assert!(admin.get("/people").await.html().await.contains(&address), "the report links to it");
+        let page = remover.get(&address).await.html().await;
+        assert!(page.contains(&text) && page.contains(&format!("value=\"{action}\"")), "{page}");
+        remover.form(&format!("{PAGE}/say"), &[("do", action), ("target", id)]).await;
+        for node in [attic, barn] {
+            until_drawn(node, &text, false).await;
+        }
+        let page = bob.get(&address).await.html().await;
+        assert!(page.contains(note) && page.contains("data-removed") && !page.contains(&text), "{page}");
+    }
+}
+
+async fn assert_member_hides_only_on_its_node(
+    [attic, barn]: [&Node; 2],
+    ada: &Browser<'_>,
+    bob: &Browser<'_>,
+) {
+    let id = sent(ada, "/comments", json!({ "text": "rudeness" })).await["id"].take();
+    let is_found = async |wanted: u64| {
+        anyhow::Ok(barn.get_as_admin("/api/v1/search?q=rudeness").await?["total"] == wanted)
+    };
+    barn.until("the search finds the comment", async || is_found(1).await).await.unwrap();
+    assert!(bob.get(PAGE).await.html().await.contains("This hides it only on this node"));
+    let hide = async |reason: &str| {
+        let form = [("do", "remove"), ("target", id.as_str().unwrap()), ("reason", reason)];
+        bob.form(&format!("{PAGE}/say"), &form).await
+    };
+    let refusal = hide(&"x".repeat(2_000)).await.html().await;
+    assert!(refusal.contains("<h1>Nothing was changed</h1>") && refusal.contains("too long"), "{refusal}");
+    assert_eq!(hide("rude").await.status(), 303);
+    assert_eq!(texts(&comments(barn).await), ["bob: yes"]);
+    barn.until("the search loses the comment", async || is_found(0).await).await.unwrap();
+    sent(bob, "/comments", json!({ "text": "later" })).await;
+    says(attic, &["bob: later", "ada: rudeness", "bob: yes"]).await;
+}
+
 #[tokio::test]
 async fn posts_go_where_the_form_says_while_a_node_follows_joins_and_leaves() {
-    const PAGE: &str = "/watch/niconico%3Asm1";
     horahora_testnet::cluster::fixture().await.unwrap();
     // A setting from the harness could not be changed later.
     let barn =

@@ -105,9 +105,8 @@ async fn moderator_resolves_the_reports_of_users() {
     assert_eq!(report(json!({ "kind": "broken", "comment": "bafy" })).await, StatusCode::NOT_FOUND);
     let form = [("kind", "rights"), ("text", "it is <b>mine</b>")];
     let done = ada.form("/watch/niconico%3Asm1/report", &form).await;
-    assert_eq!(done.headers()[header::LOCATION], "/watch/niconico%3Asm1?reported=1");
-    let thanks = ada.get("/watch/niconico%3Asm1?reported=1").await.html().await;
-    assert!(thanks.contains("Thank you for your report."), "{thanks}");
+    let thanks = done.html().await;
+    assert!(thanks.contains("Thank you for your report") && thanks.contains("your account page"), "{thanks}");
     let response = json!({ "text": "buy this" });
     let response = bob.send(Method::POST, "/api/v1/videos/niconico%3Asm1/comments", &response).await;
     let act = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
@@ -133,4 +132,47 @@ async fn moderator_resolves_the_reports_of_users() {
     assert_eq!(json_of(&bob, "/api/v1/account/reports").await["items"], json!([]));
     let log = json_of(&moderator, "/api/v1/audit").await;
     assert_eq!(log["items"][0]["what"], "answered the report by ada on niconico:sm1: It is gone.");
+
+    assert_visitors_report_within_limits(&node, &moderator, &act).await;
+}
+
+async fn assert_visitors_report_within_limits(node: &Node, moderator: &Browser<'_>, comment: &str) {
+    const PAGE: &str = "/watch/niconico%3Asm1";
+    const REPORTS: &str = "/api/v1/videos/niconico%3Asm1/reports";
+    let visitor = Browser::visitor(node);
+    let page = visitor.get(&format!("{PAGE}?reported=1")).await.html().await;
+    assert!(page.contains("Your IP address is not stored") && !page.contains("Thank you"), "{page}");
+    for _ in 0..2 {
+        let sent = visitor.form(&format!("{PAGE}/report"), &[("kind", "rights"), ("text", "my song")]).await;
+        assert!(sent.html().await.contains("Thank you for your report"));
+    }
+    let open = async || json_of(moderator, "/api/v1/reports?state=open").await["items"].take();
+    let first = open().await;
+    assert_eq!(
+        (&first[0]["by"], &first[0]["text"], &first[1]),
+        (&json!(""), &json!("my song"), &Value::Null)
+    );
+    let about_comment = json!({ "kind": "spam", "comment": comment });
+    assert_eq!(visitor.send(Method::POST, REPORTS, &about_comment).await.status(), StatusCode::FORBIDDEN);
+
+    let send = async |client: &str, number: u32| {
+        let request = node.http_request(Method::POST, REPORTS).header("x-forwarded-for", client);
+        request.json(&json!({ "kind": "other", "text": number.to_string() })).send().await.unwrap()
+    };
+    for number in 0..10 {
+        assert_eq!(send(&format!("2001:db8::{number}"), number).await.status(), StatusCode::CREATED);
+    }
+    let refused = send("2001:db8::99", 10).await;
+    assert_eq!(refused.status(), StatusCode::TOO_MANY_REQUESTS);
+    assert!(refused.text().await.unwrap().contains("Try again in an hour"));
+    assert_eq!(send("203.0.113.5", 0).await.status(), StatusCode::CREATED, "other visitors are not affected");
+
+    let page = moderator.get("/people").await.html().await;
+    assert!(page.contains("a visitor") && page.contains("my song"), "{page}");
+    let close = [("report", first[0]["id"].as_str().unwrap()), ("text", "")];
+    assert_eq!(moderator.form("/moderate/reports", &close).await.status(), StatusCode::SEE_OTHER);
+    assert_eq!(open().await.as_array().unwrap().len(), 11);
+
+    moderator.form(&format!("{PAGE}/hide"), &[("do", "hide"), ("reason", "asked")]).await;
+    assert_eq!(send("203.0.113.5", 1).await.status(), StatusCode::FORBIDDEN, "the video is hidden");
 }

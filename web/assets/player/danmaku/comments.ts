@@ -3,6 +3,8 @@
 import { comparable } from "../comparable";
 
 export interface Comment {
+  /** Only the comments of users have an ID. */
+  id?: string;
   t_ms: number;
   text: string;
   /** `#rrggbb` */

@@ -2,6 +2,7 @@
 
 import type { Player } from "../player";
 import { TimedList } from "../timed-list";
+import { actionsLink } from "./actions";
 import type { Comment } from "./comments";
 import { word } from "../../words";
 
@@ -14,7 +15,7 @@ const HEIGHT = 20;
 export function startList(player: Player): (comments: Comment[], note: string) => void {
   const rows = document.querySelector<HTMLElement>("#danmaku ol");
   const follow = document.querySelector<HTMLInputElement>("#danmaku-follow");
-  const list = rows && follow ? new TimedList(player, rows, follow) : undefined;
+  const list = rows && follow ? new TimedList(player, rows, follow, undefined, actionsLink) : undefined;
   return (comments, note) => {
     document.querySelector("#danmaku-count")?.replaceChildren(grouped(comments.length) + (note && ` · ${note}`));
     list?.show(comments);

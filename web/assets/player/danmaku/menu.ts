@@ -2,6 +2,7 @@
 
 import type { Player } from "../player";
 import { pause } from "../breath";
+import { onRemoval } from "./actions";
 import { type Danmaku, type Settings, loadSettings, saveSettings, withoutWords } from "./comments";
 import { Layer } from "./layer";
 import { drawCrest, grouped, showMissing, startList } from "./list";
@@ -90,6 +91,13 @@ export async function start(player: Player): Promise<void> {
       apply();
     });
   }
+  onRemoval((id) => {
+    const at = danmaku.comments.findIndex((comment) => comment.id === id);
+    if (at < 0) return;
+    danmaku.comments.splice(at, 1);
+    filter();
+    apply();
+  });
   player.section.addEventListener("danmaku", () => {
     settings.show = !settings.show;
     apply();

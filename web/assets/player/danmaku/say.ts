@@ -56,7 +56,7 @@ export function startSaying(player: Player, form: HTMLFormElement, href: string,
       if (answer.ok) {
         text.value = "";
         said.textContent = "";
-        add(comment);
+        add({ ...comment, id: ((await answer.json()) as { id: string }).id });
       } else {
         const refusal = (await answer.json()) as Refusal;
         const message = refusal.code === "destination-changed" ? form.dataset["changed"] : refusal.message;

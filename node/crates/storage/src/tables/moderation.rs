@@ -53,7 +53,7 @@ pub const THRESHOLD_KEY: &[u8] = b"threshold";
 /// Moderation log: actions of moderators and admins, under `age ‖ 4 random bytes`.
 pub const ACTIONS: Table<ActionRow> = Table::named("actions");
 
-/// Reports of users, under the hash of their subject and author.
+/// Reports of users and visitors, under the hash of their subject and author.
 pub const REPORTS: Table<ReportRow> = Table::named("reports");
 
 /// A row of [`REPORTS`].
@@ -61,9 +61,9 @@ pub const REPORTS: Table<ReportRow> = Table::named("reports");
 pub struct ReportRow {
     /// Time of the last change by the author.
     pub at: Timestamp,
-    /// Public key of the author.
-    pub by: NodeId,
-    /// Name of the author.
+    /// Public key of the author. None for a visitor.
+    pub by: Option<NodeId>,
+    /// Name of the author. Empty for a visitor.
     pub by_name: String,
     /// Reported video, or the video of the reported comment.
     pub video: VideoId,

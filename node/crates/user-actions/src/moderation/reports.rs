@@ -1,7 +1,8 @@
-//! Reports by users about videos and comments, and the answers of this node's moderators.
+//! Reports by users and visitors about videos and comments, and the answers of this node's moderators.
+
+use std::net::IpAddr;
 
 use data_encoding::HEXLOWER;
-use horahora_accounts::UserRow;
 use horahora_protocol::{Cid, NodeId, VideoId};
 use horahora_storage::{
     db::{Batch, StoreError},
@@ -11,6 +12,10 @@ use horahora_system::{boxed, clock};
 use thiserror::Error;
 
 use super::{Moderation, cut};
+
+mod visitors;
+
+pub(super) use visitors::Visitors;
 
 /// Types of reports with their descriptions.
 pub const KINDS: [(&str, &str); 7] = [
@@ -39,6 +44,22 @@ pub enum ReportError {
     /// The user has too many open reports.
     #[error("You have {OPEN} open reports, which is the limit. Wait until a moderator has answered them.")]
     Many,
+    /// A visitor reports too often.
+    #[error(
+        "Your address has sent {} reports within an hour, which is the limit. Try again in an hour, or log in.",
+        visitors::PER_HOUR
+    )]
+    TooFast,
+    /// Too many open reports come from a visitor's network.
+    #[error(
+        "Too many reports from your network are still open. Try again when a moderator has closed them, or log in."
+    )]
+    ManyFromNetwork,
+    /// Visitors have too many open reports together.
+    #[error(
+        "Too many reports of visitors are still open. Try again when a moderator has closed some, or log in."
+    )]
+    ManyFromVisitors,
     /// The report does not exist.
     #[error("This report does not exist.")]
     Unknown,
@@ -55,15 +76,26 @@ pub struct About {
     pub comment: Option<Cid>,
 }
 
+/// The sender of a report.
+#[derive(Debug, Clone)]
+pub enum Reporter {
+    User {
+        id: NodeId,
+        name: String,
+    },
+    /// Somebody without an account, with the address of their client.
+    Visitor(IpAddr),
+}
+
 impl Moderation {
     /// Stores a report and returns its ID. Each user has one report per subject. Reporting it again reopens the report.
     ///
     /// # Errors
-    /// If the text is missing, or the user has too many open reports.
+    /// If the text is missing, or the sender has reached a limit.
     #[boxed]
     pub async fn report(
         &self,
-        by: &UserRow,
+        by: &Reporter,
         about: About,
         kind: &str,
         text: &str,
@@ -75,13 +107,22 @@ impl Moderation {
         if text.is_empty() && kind == "other" {
             return Err(ReportError::Text);
         }
-        let key = key_of(&by.id, &about);
+        let (key, user, by_name) = match by {
+            Reporter::User { id, name } => (key_of(id, &about), Some(*id), name.clone()),
+            Reporter::Visitor(client) => {
+                (self.visitors.admit(*client, &format!("{about:?} {kind} {text}"))?, None, String::new())
+            }
+        };
         {
             let _changing = self.store.changing();
             let all = self.reports()?;
-            let open = all.iter().filter(|(id, row)| *id != key && row.by == by.id && row.answer.is_none());
-            if open.count() >= OPEN {
-                return Err(ReportError::Many);
+            let open = all.iter().filter(|(_, row)| row.by == user && row.answer.is_none());
+            let open: Vec<_> = open.map(|(id, _)| id.as_str()).collect();
+            match (user, open.contains(&key.as_str())) {
+                (None, true) => return Ok(key),
+                (None, false) => visitors::check_space(&key, &open)?,
+                (Some(_), false) if open.len() >= OPEN => return Err(ReportError::Many),
+                (Some(_), _) => {}
             }
             let mut batch = Batch::default();
             for (id, _) in all.iter().filter(|(_, row)| row.answer.is_some()).skip(ANSWERED) {
@@ -89,8 +130,8 @@ impl Moderation {
             }
             let row = ReportRow {
                 at: clock::now(),
-                by: by.id,
-                by_name: by.name.clone(),
+                by: user,
+                by_name,
                 video: about.video,
                 comment: about.comment,
                 kind: kind.to_owned(),
@@ -113,19 +154,19 @@ impl Moderation {
         Ok(all)
     }
 
-    /// Answers a report.
+    /// Answers a report. That of a visitor needs no text, because the visitor cannot read it.
     ///
     /// # Errors
     /// If the report does not exist, or the text is empty.
     #[boxed]
     pub async fn answer(&self, id: &str, by: &str, text: &str) -> Result<ReportRow, ReportError> {
         let text = cut(text);
-        if text.is_empty() {
-            return Err(ReportError::Text);
-        }
         let row = {
             let _changing = self.store.changing();
             let mut row = self.store.get(&REPORTS, id.as_bytes())?.ok_or(ReportError::Unknown)?;
+            if text.is_empty() && row.by.is_some() {
+                return Err(ReportError::Text);
+            }
             row.answer = Some(AnswerRow { at: clock::now(), by: by.to_owned(), text });
             self.store.put(&REPORTS, id.as_bytes(), &row)?;
             row
@@ -154,6 +195,7 @@ mod tests {
         let accounts = Accounts::new(store.clone());
         let book = Moderation::new(store);
         let ada = accounts.make("ada", "correct horse", Rank::Viewer).await.unwrap();
+        let ada = Reporter::User { id: ada.id, name: ada.name };
         let about =
             |number: usize| About { video: format!("niconico:sm{number}").parse().unwrap(), comment: None };
         assert!(matches!(book.report(&ada, about(9), "nothing", "").await, Err(ReportError::Kind)));

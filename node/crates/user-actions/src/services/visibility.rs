@@ -21,9 +21,11 @@ use horahora_storage::{
 };
 use horahora_system::settings::Publish;
 
+mod restriction;
 mod viewer;
 mod visible_video;
 
+pub use restriction::{AdultEffect, Restriction};
 pub use viewer::{VideoFacts, Viewer};
 pub use visible_video::VisibleVideo;
 

@@ -1,7 +1,7 @@
 //! Comments, danmaku and votes, filtered for a viewer.
 
 use horahora_ledger::catalogue::Catalogue;
-use horahora_protocol::community::Feature;
+use horahora_protocol::{Cid, community::Feature};
 use horahora_storage::{
     db::StoreError,
     tables::{PostRow, Tally, VideoRow},
@@ -59,6 +59,11 @@ impl VisibleComments {
         rows.retain(|row| self.shows_post(viewer, row));
         rows.truncate(DRAWN);
         Ok(rows)
+    }
+
+    /// One comment or danmaku comment, also if it is deleted or hidden.
+    pub fn post(&self, viewer: Viewer, video: &VideoRow, id: &Cid) -> Result<Option<PostRow>, StoreError> {
+        Ok(self.community.post_on(&video.id, id)?.filter(|row| self.may_see(viewer, row)))
     }
 
     /// Votes, views and numbers of comments, without those that are switched off.

@@ -1,5 +1,7 @@
 //! Reports of videos and comments to the moderators.
 
+use std::net::IpAddr;
+
 use horahora_accounts::UserRow;
 use horahora_ledger::events::{Event, Events};
 use horahora_protocol::Cid;
@@ -7,7 +9,7 @@ use horahora_storage::tables::ReportRow;
 use horahora_system::boxed;
 use horahora_user_actions::{
     comments::Community,
-    moderation::{About, Moderation},
+    moderation::{About, Moderation, Reporter},
     services::visibility::{Viewer, VisibilityRules},
 };
 use horahora_web::tr;
@@ -19,7 +21,10 @@ use crate::{
     error::ApiError,
     schemas::Kind,
     services::videos::Videos,
-    state::{NodeParts, auth::Caller},
+    state::{
+        NodeParts,
+        auth::{Caller, account_needed},
+    },
 };
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -63,20 +68,34 @@ impl Reports {
         }
     }
 
+    /// Stores a report. Without an account, it can only be about a video.
     #[boxed]
-    pub async fn submit(&self, caller: &Caller, id: &str, reported: &Reported) -> Result<String, ApiError> {
-        let me = caller.account()?;
+    pub async fn submit(
+        &self,
+        caller: &Caller,
+        client: IpAddr,
+        id: &str,
+        reported: &Reported,
+    ) -> Result<String, ApiError> {
         let video = self.videos.get(caller.viewer(), id)?.into_row().id;
         let unknown = || ApiError::not_found("unknown-act", "This comment does not exist.");
         let comment = reported.comment.as_deref().filter(|text| !text.is_empty());
+        let user = reporting_user(caller);
+        if comment.is_some() && user.is_none() {
+            return Err(account_needed());
+        }
         let comment = comment.map(str::parse::<Cid>).transpose().map_err(|_| unknown())?;
         if let Some(comment) = &comment
             && self.community.said(comment)?.is_none_or(|row| row.video != video)
         {
             return Err(unknown());
         }
+        let by = user.map_or(Reporter::Visitor(client), |user| Reporter::User {
+            id: user.id,
+            name: user.name.clone(),
+        });
         let about = About { video, comment };
-        let id = self.moderation.report(&me, about, &reported.kind, &reported.text).await?;
+        let id = self.moderation.report(&by, about, &reported.kind, &reported.text).await?;
         self.events.emit(Event::Report(id.to_owned()));
         Ok(id)
     }
@@ -90,7 +109,7 @@ impl Reports {
     ) -> Result<(ReportRow, ActionText), ApiError> {
         let row = self.moderation.answer(id, &caller.name(), text).await?;
         self.events.emit(Event::Report(id.to_owned()));
-        let action = || tr("did-answer").with("name", &row.by_name).with("video", row.video.as_str());
+        let action = || tr("did-answer").with("name", reporter_name(&row)).with("video", row.video.as_str());
         let done = ActionText::new(|| action().with("why", why(text.trim())));
         Ok((row, done))
     }
@@ -104,7 +123,16 @@ impl Reports {
 
     pub fn of_user(&self, user: &UserRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
         let mut all = self.moderation.reports()?;
-        all.retain(|(_, row)| row.by == user.id);
+        all.retain(|(_, row)| row.by == Some(user.id));
         Ok(all)
     }
+}
+
+/// The account under which a report is stored. A locked account reports as a visitor.
+pub fn reporting_user(caller: &Caller) -> Option<&UserRow> {
+    caller.person.as_ref().filter(|_| caller.rank.is_some())
+}
+
+pub fn reporter_name(row: &ReportRow) -> String {
+    if row.by.is_some() { row.by_name.clone() } else { tr("reports-visitor").into() }
 }

@@ -70,8 +70,7 @@ impl Caller {
 
     /// The account of the sender.
     pub fn account(&self) -> Result<UserRow, ApiError> {
-        let message = "You need an account to do this. Create one at /sign-up.";
-        self.person.clone().ok_or_else(|| ApiError::new(StatusCode::FORBIDDEN, "account-needed", message))
+        self.person.clone().ok_or_else(account_needed)
     }
 
     /// The account of the sender, if the request comes from a browser session. A stolen token must not be able to create more
@@ -87,6 +86,11 @@ impl Caller {
     pub fn name(&self) -> String {
         self.person.clone().map_or_else(|| OPERATOR.to_owned(), |user| user.name)
     }
+}
+
+pub(crate) fn account_needed() -> ApiError {
+    let message = "You need an account to do this. Create one at /sign-up.";
+    ApiError::new(StatusCode::FORBIDDEN, "account-needed", message)
 }
 
 impl Auth {
