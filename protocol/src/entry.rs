@@ -15,6 +15,7 @@ use crate::{
         Cid, CodecError, {self},
     },
     community::{Removal, UserPost, Views},
+    filter::RequestFilter,
     group::{GroupChange, GroupId},
     group_mirror::{self, GroupMirror},
     handover::Handover,
@@ -55,7 +56,7 @@ pub struct Entry {
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `block`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
     /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `void-copy`, `mirror`, `succession`,
-    /// `adult-mark`, `ratings`, `list-count`, or a kind from a later version.
+    /// `adult-mark`, `ratings`, `list-count`, `request-filter`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -78,6 +79,8 @@ pub enum Body {
     Request(Request),
     /// New options or a new status for a request.
     RequestChange(RequestChange),
+    /// New filters for a request, or a video that is exempt from them.
+    RequestFilter(RequestFilter),
     /// A video was captured, or a capture has a new revision of its manifest.
     Capture(Capture),
     /// A change of the group's members or rules.
@@ -381,6 +384,7 @@ impl Body {
             Self::Profile(_) => "profile",
             Self::Request(_) => "request",
             Self::RequestChange(_) => "request-change",
+            Self::RequestFilter(_) => RequestFilter::KIND,
             Self::Capture(_) => "capture",
             Self::Group(_) => Self::GROUP,
             Self::Charter(_) => Self::CHARTER,
@@ -420,6 +424,7 @@ impl Body {
             Self::Profile(body) => codec::block(body),
             Self::Request(body) => codec::block(body),
             Self::RequestChange(body) => codec::block(body),
+            Self::RequestFilter(body) => codec::block(body),
             Self::Capture(body) => codec::block(body),
             Self::Group(body) => codec::block(body),
             Self::Charter(body) => codec::block(body),
@@ -466,6 +471,7 @@ impl Body {
             "profile" => Self::Profile(codec::decode(block, cap)?),
             "request" => Self::Request(codec::decode(block, cap)?),
             "request-change" => Self::RequestChange(codec::decode(block, cap)?),
+            RequestFilter::KIND => Self::RequestFilter(codec::decode(block, cap)?),
             "capture" => Self::Capture(codec::decode(block, cap)?),
             Self::GROUP => Self::Group(codec::decode(block, cap)?),
             Self::CHARTER => Self::Charter(codec::decode(block, cap)?),
@@ -506,6 +512,7 @@ impl Body {
             Self::Profile(body) => (body.v, "", vec![&body.name, &body.software]),
             Self::Request(body) => (body.v, body.url.as_str(), vec![]),
             Self::RequestChange(body) => (body.v, "", vec![]),
+            Self::RequestFilter(body) => (body.v, "", vec![]),
             Self::Capture(body) => {
                 (body.v, body.source_url.as_str(), body.tools.iter().flat_map(<[&String; 2]>::from).collect())
             }
@@ -542,6 +549,7 @@ impl Body {
             Self::Profile(_)
             | Self::Request(_)
             | Self::RequestChange(_)
+            | Self::RequestFilter(_)
             | Self::Group(_)
             | Self::Charter(_)
             | Self::Succession(_)
@@ -594,6 +602,7 @@ impl Body {
             return Err(BodyError::TooLong("title"));
         }
         if matches!(self, Self::Listing(body) if !body.is_bounded())
+            || matches!(self, Self::RequestFilter(body) if !body.is_bounded())
             || matches!(self, Self::Verdict(body) if !body.is_bounded())
             || matches!(self, Self::Block(body) if !body.is_bounded())
             || matches!(self, Self::Tags(body) if !body.is_bounded())

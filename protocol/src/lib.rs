@@ -21,6 +21,7 @@ pub mod copying;
 pub mod encrypted;
 pub mod entry;
 pub mod feed;
+pub mod filter;
 pub mod follow_link;
 pub mod group;
 pub mod group_mirror;

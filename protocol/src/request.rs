@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{codec::Cid, limits, time::Timestamp};
+use crate::{codec::Cid, filter::TitleWords, limits, time::Timestamp};
 
 /// The body of a feed entry of the kind `request-change`: a member changes a request. Any member may change any
 /// request, unless the admins govern the group. The latest change counts, and of equally late ones that of the greater node id.
@@ -149,7 +149,7 @@ impl Options {
         let late_enough = self.since.zip(published).is_none_or(|(since, at)| at >= since);
         let named = self.title.as_ref().zip(title).is_none_or(|(words, title)| {
             let title = title.to_lowercase();
-            words.to_lowercase().split_whitespace().all(|word| title.contains(word))
+            TitleWords::parse(&words.to_lowercase()).wanted.iter().all(|word| title.contains(word))
         });
         late_enough && named
     }

@@ -197,6 +197,7 @@ fn later_forms() -> Vec<Vectors> {
         ("adult-mark-1.cbor.hex", "body of an adult mark: what, address, hex", community::adult_marks()),
         ("ratings-1.cbor.hex", "body with ratings: what, address, hex", community::ratings()),
         ("views-1.cbor.hex", "body of views: what, address, hex of the block", community::views()),
+        ("request-filter-1.cbor.hex", "body with filters: what, address, hex", stored::request_filters()),
         ("list-count-1.cbor.hex", "body with the count of a list: what, address, hex", claims::list_counts()),
         ("block-1.cbor.hex", "body of a block: what, address, hex of the block", claims::blocks()),
         ("origin-1.cbor.hex", "body of an origin: what, address, hex of the block", claims::origins()),

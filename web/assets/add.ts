@@ -97,7 +97,7 @@ async function submit(form: HTMLFormElement, button: HTMLElement | null): Promis
   const body = new URLSearchParams([...new FormData(form, button)].map(([name, value]) => [name, String(value)]));
   await (form.method === "post" ? load(form.action, { method: "POST", body }) : load(`${form.action}?${body}`));
   form.ariaBusy = null;
-  (find(".err .paste input") ?? find("#url") ?? find("#folders a, #add-steps a"))?.focus();
+  (find(".err .paste input") ?? find("#filter-preview") ?? find("#url") ?? find("#folders a, #add-steps a"))?.focus();
 }
 
 /** Updates the result until it is final, replaced or closed. */

@@ -18,10 +18,43 @@ pub struct Wish {
     pub newest: String,
     pub since: String,
     pub title: String,
+    pub min_length: String,
+    pub max_length: String,
+    pub without_tags: String,
     pub max_height: String,
     pub max_size: String,
     /// `low`, `usual` or `high`.
     pub priority: String,
+    /// The effect of the fields, if the user has asked for it.
+    pub preview: Option<FilterPreview>,
+}
+
+/// The effect of options and filters on the first videos of a list.
+#[derive(Debug, Clone, Default)]
+pub struct FilterPreview {
+    pub total: u64,
+    pub kept: u64,
+    /// Number of the kept videos whose length or tags are unknown, although a filter needs them.
+    pub undecided: u64,
+    pub first_kept: Vec<PreviewedVideo>,
+    pub first_left_out: Vec<PreviewedVideo>,
+}
+
+impl FilterPreview {
+    pub(crate) fn sections(&self) -> Vec<(Text, &[PreviewedVideo])> {
+        vec![
+            (tr("filter-preview-kept"), &self.first_kept),
+            (tr("filter-preview-left-out"), &self.first_left_out),
+        ]
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct PreviewedVideo {
+    pub title: String,
+    pub length: Option<String>,
+    /// The reason why it is left out.
+    pub why: Option<String>,
 }
 
 /// A group in a select field.
@@ -49,6 +82,8 @@ pub struct GroupMark {
 pub struct RequestRow {
     /// The numbers of a list, as sentences.
     pub completeness: Option<String>,
+    /// Number of videos that the filters leave out.
+    pub filtered: u64,
     /// Link to the copies on other nodes.
     pub find: Option<NextStep>,
     pub id: String,

@@ -75,7 +75,9 @@ mod watch;
 pub use account::{AccountPage, LoginPage, SessionRow, SignUpPage, TokenRow, account, login, sign_up};
 pub use add::{AddOutcome, AddPage, AddPart, FolderView, OtherApps, add, add_outcome};
 pub use api::{ApiAnswer, ApiField, ApiKind, ApiOperation, ApiPage, ApiPart, ApiShape, api};
-pub use archive::{GroupChoice, GroupMark, MissingVideo, NextStep, RequestRow, Wish};
+pub use archive::{
+    FilterPreview, GroupChoice, GroupMark, MissingVideo, NextStep, PreviewedVideo, RequestRow, Wish,
+};
 pub use asset::{Asset, asset, hashed as hashed_asset, url as asset_url};
 pub use audit::{ActionView, AuditPage, audit};
 pub use browse_folder::{BrowseFolderPage, browse_folder};

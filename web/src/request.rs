@@ -13,6 +13,10 @@ pub struct RequestPage {
     /// Whether the form has kept the link in the household, instead of the audience that it showed.
     pub is_secret_link: bool,
     pub videos: Vec<JobRow>,
+    /// Whether `videos` are only those that the filters leave out.
+    pub shows_filtered: bool,
+    /// The position of `videos` in their list, to which a form returns.
+    pub after: String,
     /// Link to more videos.
     pub more: Option<String>,
     /// Names of entries that cannot be archived, with the reasons.

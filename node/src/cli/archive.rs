@@ -19,7 +19,7 @@ use horahora_api::types::{
 use horahora_import_readers::{
     Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, is_media, read_link_file,
 };
-use horahora_protocol::request::Options;
+use horahora_protocol::filter::FilteredOptions;
 use horahora_system::{tasks::spawn_blocking, tools};
 use horahora_user_actions::config::{Config, RunOptions};
 use horahora_web_services::services::{archiving::apply_options, space_check::wants_whole_list};
@@ -90,7 +90,8 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
     }
     let client = Client::new(global)?;
     let group = args.destination.named(&client).await?;
-    if apply_options(&args.wish.json(), Options::default()).map_or(true, |options| wants_whole_list(&options))
+    if apply_options(&args.wish.json(), FilteredOptions::default())
+        .map_or(true, |all| wants_whole_list(&all.options))
     {
         let whole_channels = file.channels.iter().filter(|_| args.all).map(|channel| &channel.link);
         let planned: Vec<_> = links.clone().chain(whole_channels).collect();

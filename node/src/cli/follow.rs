@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use horahora_api::types::{
     requests::Requested,
@@ -21,6 +21,7 @@ use super::{
     client::Client,
     labels::one_line,
     print,
+    requests::FilterOptions,
     sharing::{Destination, with_group},
     space_check,
     terminal::print_to_stderr,
@@ -38,11 +39,18 @@ pub(super) struct Follow {
     all: bool,
     #[command(flatten)]
     destination: Destination,
+    #[command(flatten)]
+    filters: FilterOptions,
 }
 
 pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
     let client = Client::new(global)?;
+    let options = args.filters.json();
     let Some(url) = &args.url else {
+        ensure!(
+            options.is_empty(),
+            "filters need the link of a subscription: `horahora follow URL --max-length 10m`"
+        );
         show(global, &client.all::<Subscription>(PATH).await?);
         return Ok(ExitCode::SUCCESS);
     };
@@ -50,7 +58,7 @@ pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
     if args.all {
         space_check::confirm(global, &client, &[url], group.as_deref()).await?;
     }
-    let body = with_group(json!({ "url": url, "existing": args.all }), group.as_deref());
+    let body = with_group(json!({ "url": url, "existing": args.all, "options": options }), group.as_deref());
     let request = client.post_as::<Requested>(PATH, &body).await?;
     request.notice.iter().for_each(|notice| print_to_stderr(format_args!("{notice}\n")));
     let videos = if args.all {

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
-use horahora_api::types::requests::{Request, Stand};
+use horahora_api::types::requests::{Request, RequestedVideo, Stand};
 use horahora_protocol::Cid;
 use horahora_system::clock;
 use horahora_web_services::format::import_left;
@@ -44,6 +44,19 @@ pub(super) enum RequestCommand {
         #[command(flatten)]
         wish: RequestOptions,
     },
+    /// List the videos that the filters of a download leave out
+    Filtered {
+        /// ID of the download, short or in full
+        id: String,
+    },
+    /// Download videos although the filters of their download leave them out
+    Take {
+        /// ID of the download, short or in full
+        id: String,
+        /// IDs or links of the videos
+        #[arg(required = true)]
+        videos: Vec<String>,
+    },
     /// Remove a download (archived videos stay)
     Remove {
         /// ID of the download, short or in full
@@ -60,6 +73,37 @@ pub(super) struct ChannelOptions {
     pub only_new: bool,
 }
 
+/// The options that leave out videos by their details.
+#[derive(Debug, Clone, Default, Args)]
+pub(super) struct FilterOptions {
+    /// Only videos with all of these words in the title, and without those after a minus, as in "piano -live"; "" for all
+    #[arg(long, value_name = "WORDS", allow_hyphen_values = true)]
+    title: Option<String>,
+    /// Leave out shorter videos, as in 30s or 1:30; 0 for no limit
+    #[arg(long, value_name = "LENGTH")]
+    min_length: Option<String>,
+    /// Leave out longer videos, as in 10m or 1:00:00; 0 for no limit
+    #[arg(long, value_name = "LENGTH")]
+    max_length: Option<String>,
+    /// Leave out videos with any of these tags, separated by commas; "" for none
+    #[arg(long, value_name = "TAGS")]
+    without_tags: Vec<String>,
+}
+
+impl FilterOptions {
+    /// The options that were given, in the format of the API.
+    pub(super) fn json(&self) -> Map<String, Value> {
+        let tags = (!self.without_tags.is_empty()).then(|| self.without_tags.join(","));
+        let all = [
+            ("title", &self.title),
+            ("min_length_s", &self.min_length),
+            ("max_length_s", &self.max_length),
+            ("without_tags", &tags),
+        ];
+        all.into_iter().filter_map(|(key, text)| Some((key.to_owned(), json!(text.as_ref()?)))).collect()
+    }
+}
+
 /// Options of a request: which videos, and in what quality.
 #[derive(Debug, Clone, Default, Args)]
 pub(super) struct RequestOptions {
@@ -72,9 +116,8 @@ pub(super) struct RequestOptions {
     /// Only videos published on this day or later; "" for all
     #[arg(long, value_name = "YYYY-MM-DD")]
     since: Option<String>,
-    /// Only videos with all of these words in the title; "" for all
-    #[arg(long, value_name = "WORDS")]
-    title: Option<String>,
+    #[command(flatten)]
+    filters: FilterOptions,
     /// Maximum height in pixels, if the site offers a choice; 0 for no limit
     #[arg(long, value_name = "PIXELS")]
     max_height: Option<u32>,
@@ -95,7 +138,7 @@ pub(super) struct RequestOptions {
 impl RequestOptions {
     /// The options that were given, in the format of the API. Null if there are none.
     pub(super) fn json(&self) -> Value {
-        let mut options = Map::new();
+        let mut options = self.filters.json();
         let mut set = |key: &str, value: Option<Value>| {
             if let Some(value) = value {
                 options.insert(key.to_owned(), value);
@@ -105,7 +148,6 @@ impl RequestOptions {
         set("follow", self.follow.map(Value::from));
         set("newest", self.newest.map(Value::from));
         set("since", self.since.as_ref().map(text));
-        set("title", self.title.as_ref().map(text));
         set("max_height", self.max_height.map(Value::from));
         set("max_bytes", self.max_size.map(|megabytes| json!(megabytes.saturating_mul(1_000_000))));
         set("comments", self.comments.map(Value::from));
@@ -146,6 +188,12 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
         RequestCommand::Resume { id } => (id, "", json!({ "stand": "active" })),
         RequestCommand::Remove { id } => (id, "", json!({ "stand": "removed" })),
         RequestCommand::Retry { id } => (id, "/retry", json!({})),
+        RequestCommand::Take { id, videos } => (id, "/take", json!({ "videos": videos })),
+        RequestCommand::Filtered { id } => {
+            let id = full_id(&client, &ids, &id).await?;
+            show_filtered(global, &client.all(&format!("/api/v1/requests/{id}/filtered")).await?);
+            return Ok(ExitCode::SUCCESS);
+        }
         RequestCommand::Edit { id, wish } => {
             let options = wish.json();
             if options.is_null() {
@@ -156,11 +204,7 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
             (id, "", json!({ "options": options }))
         }
     };
-    // The node also knows the ID that a download had before it moved into its group.
-    let id = match id.parse::<Cid>() {
-        Ok(_) => client.get_as::<Request>(&format!("/api/v1/requests/{id}")).await?.id.clone(),
-        Err(_) => ids.find(&id, "download", "downloads")?.to_owned(),
-    };
+    let id = full_id(&client, &ids, &id).await?;
     if let Some(options) = body.get("options")
         && let Some(request) = all.iter().find(|request| request.id == id)
     {
@@ -173,6 +217,28 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
         show(global, &ids, std::slice::from_ref(&request));
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// The node also knows the ID that a download had before it moved into its group.
+async fn full_id(client: &Client, ids: &Ids<'_>, id: &str) -> Result<String> {
+    Ok(match id.parse::<Cid>() {
+        Ok(_) => client.get_as::<Request>(&format!("/api/v1/requests/{id}")).await?.id.clone(),
+        Err(_) => ids.find(id, "download", "downloads")?.to_owned(),
+    })
+}
+
+fn show_filtered(global: &Global, videos: &[Typed<RequestedVideo>]) {
+    if global.json {
+        print(json!({ "items": videos }));
+        return;
+    }
+    if videos.is_empty() {
+        print("The filters of this download leave out no videos.");
+    }
+    for video in videos {
+        let reason = labels::one_line(video.reason.as_deref().unwrap_or_default());
+        print(format_args!("{}  {}\n    {reason}", video.id, labels::one_line(&video.title)));
+    }
 }
 
 fn show(global: &Global, ids: &Ids<'_>, all: &[Typed<Request>]) {
@@ -207,6 +273,13 @@ fn show(global: &Global, ids: &Ids<'_>, all: &[Typed<Request>]) {
         }
         if let Some(counted) = request.completeness {
             print(format_args!("{:<14} {}", "", counted.text()));
+        }
+        if request.filtered > 0 {
+            let (count, id) = (request.filtered, ids.short(request));
+            print(format_args!(
+                "{:<14} Left out by filters: {count}. See `horahora downloads filtered {id}`.",
+                ""
+            ));
         }
     }
 }

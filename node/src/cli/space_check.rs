@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use horahora_api::types::requests::{Request, SpaceEstimate};
-use horahora_protocol::request::Options;
+use horahora_protocol::filter::FilteredOptions;
 use horahora_web_services::services::{
     archiving::apply_options,
     space_check::{is_video_link, widens_to_whole_list},
@@ -50,8 +50,9 @@ pub(super) async fn confirm_change(
     request: &Request,
     change: &Value,
 ) -> Result<()> {
-    let widens = apply_options(&json!(request.options), Options::default())
-        .and_then(|before| Ok(widens_to_whole_list(&before, &apply_options(change, before.clone())?)));
+    let widens = apply_options(&json!(request.options), FilteredOptions::default()).and_then(|before| {
+        Ok(widens_to_whole_list(&before.options, &apply_options(change, before.clone())?.options))
+    });
     if widens.unwrap_or(false) {
         confirm(global, client, &[&request.url], Some(&request.group)).await?;
     }

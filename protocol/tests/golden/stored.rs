@@ -6,6 +6,7 @@ use horahora_protocol::{
     Cid, Codec, NodeId, Signed, Timestamp, Verified, VideoId, codec,
     entry::{Body, Capture, Entry, Profile, Request},
     feed::{Feed, Head},
+    filter::{FilterChange, Filters, RequestFilter},
     group::Genesis,
     limits,
     manifest::{Blob, Chapter, Loudness, Manifest, Meta, Recheck, Storyboard, TextTrack},
@@ -102,6 +103,21 @@ pub(crate) fn requests() -> Vec<Case> {
     vec![
         body("follow", Body::Request(request(true))),
         body("once", Body::Request(Request { url: "https://例え.jp/".to_owned(), ..request(false) })),
+    ]
+}
+
+pub(crate) fn request_filters() -> Vec<Case> {
+    let of = |change| Body::RequestFilter(RequestFilter { v: 1, request: raw("a request"), change });
+    let filters = Filters {
+        min_length_s: Some(5),
+        max_length_s: Some(600),
+        without_words: vec!["配信".to_owned(), "full album".to_owned()],
+        without_tags: vec!["切り抜き".to_owned()],
+    };
+    vec![
+        body("set", of(FilterChange::Set(filters))),
+        body("none", of(FilterChange::Set(Filters::default()))),
+        body("take", of(FilterChange::Take("niconico:sm9".parse().expect("the ID is valid")))),
     ]
 }
 

@@ -16,6 +16,7 @@ mod archiving {
     mod completeness;
     mod copy_from_peers;
     mod dead_links;
+    mod filters;
     mod follow;
     mod group_listing;
     mod group_work;

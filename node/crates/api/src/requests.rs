@@ -10,9 +10,13 @@ use horahora_archive::requests::{RequestView, Requests};
 use horahora_ledger::{apply::requests::is_local, groups::Groups};
 use horahora_protocol::{
     Cid,
-    request::{Options, Priority, RequestStatus},
+    filter::FilteredOptions,
+    request::{Priority, RequestStatus},
 };
-use horahora_user_actions::services::{video_records::VideoRecords, visibility::Viewer};
+use horahora_user_actions::services::{
+    video_records::VideoRecords,
+    visibility::{Viewer, VisibleVideo},
+};
 use horahora_web_services::{
     Service,
     error::ApiError,
@@ -30,7 +34,7 @@ use crate::{
     sharing::visibility_name,
     types::{
         Nothing, Page,
-        bodies::{NewRequest, RequestChange},
+        bodies::{NewRequest, RequestChange, TakenVideos},
         requests::{Requested, RequestedVideo},
         {self},
     },
@@ -88,12 +92,42 @@ pub(crate) async fn videos(
     Query(query): Query<Paging>,
 ) -> Result<Json<Page<RequestedVideo>>, ApiError> {
     let (after, limit) = query.read()?;
-    let (rows, next) = archiving.videos(viewer, &request_id(&id)?, after.as_deref(), limit)?;
+    video_page(&groups, &video_records, archiving.videos(viewer, &request_id(&id)?, after.as_deref(), limit)?)
+}
+
+pub(crate) async fn left_out(
+    archiving: Service<Archiving>,
+    groups: Service<Groups>,
+    video_records: Service<VideoRecords>,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+    Query(query): Query<Paging>,
+) -> Result<Json<Page<RequestedVideo>>, ApiError> {
+    let (after, limit) = query.read()?;
+    video_page(&groups, &video_records, archiving.left_out(viewer, request_id(&id)?, after, limit).await?)
+}
+
+pub(crate) async fn take(
+    archiving: Service<Archiving>,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+    body: Body<TakenVideos>,
+) -> Result<(StatusCode, Json<types::requests::Request>), ApiError> {
+    let id = request_id(&id)?;
+    archiving.take(viewer, &id, &body.read("not-listed")?.videos).await?;
+    Ok((StatusCode::ACCEPTED, Json(request_now(&archiving, viewer, &id)?)))
+}
+
+fn video_page(
+    groups: &Groups,
+    video_records: &VideoRecords,
+    (rows, next): (Vec<VisibleVideo>, Option<Vec<u8>>),
+) -> Result<Json<Page<RequestedVideo>>, ApiError> {
     let items = rows
         .into_iter()
         .map(|row| {
             Ok(RequestedVideo {
-                visibility: visibility_name(&groups, &video_records, &row)?.to_owned(),
+                visibility: visibility_name(groups, video_records, &row)?.to_owned(),
                 id: row.id.to_string(),
                 title: row.title.clone(),
                 state: row.state.into(),
@@ -116,8 +150,10 @@ pub(crate) async fn change(
     let id = request_id(&id)?;
     let view = archiving.request(viewer, &id)?;
     let RequestChange { stand, options } = body.read("bad-stand")?;
-    let options = options.map(|wanted| apply_options(&wanted, view.options)).transpose()?;
-    requests.change(&id, stand, options).await?;
+    match options {
+        Some(wanted) => requests.edit(&id, stand, apply_options(&wanted, view.filtered_options())?).await?,
+        None => requests.change(&id, stand, None).await?,
+    }
     request_now(&archiving, viewer, &id).map(Json)
 }
 
@@ -178,6 +214,7 @@ impl From<RequestView> for types::requests::Request {
                 failed: counts.failed,
                 waiting: counts.waiting,
             },
+            filtered: view.filtered,
             completeness: view.completeness.map(Into::into),
             subscribers: view.subscribers,
             subscribed: view.subscribed,
@@ -187,7 +224,7 @@ impl From<RequestView> for types::requests::Request {
                 RequestStatus::Paused => types::requests::Stand::Paused,
                 RequestStatus::Removed => types::requests::Stand::Removed,
             },
-            options: view.options.into(),
+            options: FilteredOptions { options: view.options, filters: view.filters }.into(),
             checked_at: view.checked_at.map(|at| at.0),
             next_check_at: view.next_check_at.map(|at| at.0),
             next_at: view.next_at.map(|at| at.0),
@@ -205,13 +242,17 @@ impl From<RequestView> for types::requests::Request {
     }
 }
 
-impl From<Options> for types::requests::Options {
-    fn from(options: Options) -> Self {
+impl From<FilteredOptions> for types::requests::Options {
+    fn from(all: FilteredOptions) -> Self {
+        let (title, FilteredOptions { options, filters }) = (all.title(), all);
         Self {
             follow: options.follow,
             newest: options.newest,
             since: options.since.map(|at| at.0),
-            title: options.title,
+            title,
+            min_length_s: filters.min_length_s,
+            max_length_s: filters.max_length_s,
+            without_tags: Some(filters.without_tags).filter(|tags| !tags.is_empty()),
             max_height: options.max_height,
             max_bytes: options.max_bytes,
             comments: options.comments,

@@ -105,7 +105,9 @@ pub(crate) const PARTS: [Part; 13] = [
     part("Videos", "api-videos", "api-videos-about", || {
         videos().into_iter().chain(searches()).chain(selections()).collect()
     }),
-    part("Requests", "api-requests", "api-requests-about", requests),
+    part("Requests", "api-requests", "api-requests-about", || {
+        requests().into_iter().chain(filters()).collect()
+    }),
     part("Approvals and sites", "api-approvals", "api-approvals-about", approvals),
     part("Talk", "api-talk", "api-talk-about", talk),
     part("Measures", "api-measures", "api-measures-about", measures),
@@ -195,6 +197,20 @@ fn selections() -> Vec<Op> {
     ]
 }
 
+/// The videos that the filters of a request leave out.
+fn filters() -> Vec<Op> {
+    vec![
+        get("/api/v1/requests/{request}/filtered", Watching.of(Subject::Request), requests::left_out)
+            .paged()
+            .gives::<Page<RequestedVideo>>(200),
+        post("/api/v1/requests/{request}/take", Moderator.of(Subject::Request), requests::take)
+            .checks::<bodies::TakenVideos>()
+            .gives::<Request>(202)
+            .fails(400, "not-listed, bad-option")
+            .fails(403, "not-a-member, not-allowed"),
+    ]
+}
+
 /// Requests to archive videos, imports, exports and information about URLs.
 fn requests() -> Vec<Op> {
     vec![
@@ -227,8 +243,8 @@ fn requests() -> Vec<Op> {
             .checks::<crate::types::subscriptions::NewSubscription>()
             .gives::<crate::types::requests::Requested>(202)
             .fails(400, LINK_ERRORS)
-            .fails(400, "missing-url, unsupported-source")
-            .fails(403, "not-a-member")
+            .fails(400, "missing-url, unsupported-source, bad-option")
+            .fails(403, "not-a-member, not-allowed")
             .fails(404, "unknown-group"),
         delete("/api/v1/subscriptions", Viewer, crate::subscriptions::unfollow)
             .asks("id", text())

@@ -102,11 +102,12 @@ pub(crate) async fn follow(
     caller: Caller,
     body: Body<NewSubscription>,
 ) -> Result<(StatusCode, Json<Requested>), ApiError> {
-    let NewSubscription { url, group, existing } = body.read("missing-url")?;
+    let NewSubscription { url, group, existing, options } = body.read("missing-url")?;
     let destination = memberships.destination_of_links(group.as_deref())?;
     let subscriber = following.subscriber(&caller);
-    let request =
-        following.follow_link(subscriber, &url, destination.of(&url), existing.unwrap_or(false)).await?;
+    let request = following
+        .follow_link(subscriber, &url, destination.of(&url), existing.unwrap_or(false), options.as_ref())
+        .await?;
     Ok((StatusCode::ACCEPTED, Json(Requested { id: request.to_string(), notice: destination.notice(&url) })))
 }
 

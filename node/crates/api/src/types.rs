@@ -100,7 +100,7 @@ pub struct Id {
 }
 
 /// Properties that may be missing. All others are always present, and null if unknown.
-pub(crate) const SOMETIMES: [(&str, &str); 40] = [
+pub(crate) const SOMETIMES: [(&str, &str); 43] = [
     ("Brought", "personal"),
     ("Brought", "kept_personal"),
     ("Brought", "kept_private"),
@@ -122,6 +122,9 @@ pub(crate) const SOMETIMES: [(&str, &str); 40] = [
     ("Request", "import"),
     ("Request", "left_out"),
     ("Requested", "notice"),
+    ("Options", "min_length_s"),
+    ("Options", "max_length_s"),
+    ("Options", "without_tags"),
     ("Options", "media"),
     ("Options", "priority"),
     ("Job", "subject"),

@@ -57,6 +57,7 @@ mod copy_slots;
 mod deletion_waves;
 mod deps;
 mod details;
+mod details_check;
 mod details_only;
 mod disk_space;
 mod download_room;

@@ -20,15 +20,17 @@ use horahora_ledger::{
     approval::Approvals,
     events::{Event, Events},
     feeds::{Feeds, FeedsError, repeats},
+    filters::filtered_options,
     groups::Groups,
     listed_files, sole_viewers,
     subscriptions::{Subscription, may_change},
 };
 use horahora_protocol::{
-    Cid, Codec,
+    Cid, Codec, VideoId,
     approval::{GroupBlock, Step, Subject, Verdict},
     codec,
     entry::{Body, Request},
+    filter::{FilteredOptions, Filters},
     group::GroupId,
     request::{Options, RequestChange, RequestStatus},
 };
@@ -54,6 +56,7 @@ mod checks;
 mod completeness;
 mod control;
 mod creators;
+mod filters;
 mod followed;
 mod new_videos;
 mod retries;
@@ -129,8 +132,16 @@ pub enum RequestError {
     )]
     InPlace,
     /// A text is longer than allowed.
-    #[error("A title filter cannot be longer than 512 bytes. Shorten it.")]
+    #[error(
+        "The wanted words of a title cannot be longer than 512 bytes. A download can leave out at most 100 words and 100 tags, each of at most 256 bytes. Shorten the filters."
+    )]
     TooLong,
+    /// A video is to be taken that the request does not list.
+    #[error("This download does not list the video {0}. Check the ID, or archive the video's own link.")]
+    NotListed(VideoId),
+    /// Filters were set for an import.
+    #[error("An import cannot have filters. Import only the folders that you want.")]
+    FilteredImport,
     /// A verdict names nothing, or too much.
     #[error("Name 1 to 200 videos, creators or tags, and give a reason of at most 1,024 bytes.")]
     Verdict,
@@ -213,22 +224,24 @@ impl Requests {
         &self,
         text: &str,
         group: RequestGroup,
-        edit_options: impl Fn(Options) -> Result<Options, E>,
+        edit_options: impl Fn(FilteredOptions) -> Result<FilteredOptions, E>,
     ) -> Result<Cid, E> {
-        let options = edit_options(default_options())?;
-        if !options.is_bounded() {
+        let wanted = edit_options(FilteredOptions::new(default_options(), Filters::default()))?;
+        if !wanted.is_bounded() {
             return Err(RequestError::TooLong.into());
         }
-        let (id, row) = self.find_or_create(text, group, options).await?;
+        let (id, row) = self.find_or_create(text, group, wanted).await?;
         self.followed.note(&row);
-        let before = options_of(&row);
-        let options = edit_options(before.clone())?;
+        let known = filtered_options(&row);
+        let wanted = edit_options(known.clone())?;
+        let (before, options) = (&known.options, &wanted.options);
         // A request that follows its source also serves a member who wants only the present videos.
-        let is_served = Options { follow: before.follow, ..options.clone() } == before
+        let is_served = Options { follow: before.follow, ..options.clone() } == *before
+            && wanted.filters == known.filters
             && (before.follow || !options.follow || horahora_sources::of_link(&row.url).is_some());
         let is_left_alone = is_served && !self.may_change(&row);
-        if row.stand == RequestStatus::Paused || (options != before && !is_left_alone) {
-            self.change(&id, Some(RequestStatus::Active), Some(options)).await?;
+        if row.stand == RequestStatus::Paused || (wanted != known && !is_left_alone) {
+            self.edit(&id, Some(RequestStatus::Active), wanted).await?;
         }
         Ok(id)
     }
@@ -239,7 +252,7 @@ impl Requests {
         &self,
         pasted: &str,
         group: RequestGroup,
-        options: Options,
+        FilteredOptions { options, filters }: FilteredOptions,
     ) -> Result<(Cid, RequestRow), RequestError> {
         let link = standard_link(pasted);
         let text = link.as_str();
@@ -267,7 +280,8 @@ impl Requests {
                 self.retry_or_relist(&key, &row, Cause::Request)?;
             }
             self.store.durable().await?;
-            return Ok((row.id, row));
+            let filters = if row.has_filter_entry { row.filters.clone() } else { Filters::default() };
+            return Ok((row.id, RequestRow { filters, ..row }));
         }
         let announced = told_options(options.follow);
         let body = Body::Request(Request { v: 1, url: text.to_owned(), follow: options.follow });
@@ -278,6 +292,7 @@ impl Requests {
                 let Some(entry) = entry else { return };
                 // This node may start before the options are published, so its row already contains them.
                 let row = insert_request(batch, entry, text, options);
+                put(batch, &aged_key(row.at, &row.id.to_bytes()), &RequestRow { filters, ..row.clone() });
                 Audience::remember(&row.id, placement, batch);
                 made = Some(RequestRow { options: Some(announced), ..row });
             })
@@ -291,7 +306,8 @@ impl Requests {
 
     /// Gives a group the subscription of another one, with its options and status. A request for the same link is reused.
     pub(crate) async fn take_over(&self, group: GroupId, taken: &Subscription) -> Result<(), RequestError> {
-        let Subscription { url: link, status, options, .. } = taken;
+        let Subscription { url: link, status, options, filters, .. } = taken;
+        let wanted = FilteredOptions::new(options.clone(), filters.clone().unwrap_or_default());
         check_link(link)?;
         let one = self.submitting.lock().await;
         let mut id = self.stored_request(link, &group)?.map(|(_, row)| row.id);
@@ -303,6 +319,7 @@ impl Requests {
                 let Some(entry) = entry else { return };
                 // A paused subscription must not start its listing before the next entry.
                 let mut row = insert_request(tx, entry, link, options.clone());
+                row.filters = wanted.filters.clone();
                 let change =
                     RequestChange { v: 1, request: row.id, stand: *status, options: options.clone() };
                 let key = aged_key(row.at, &row.id.to_bytes());
@@ -313,7 +330,9 @@ impl Requests {
             written?;
         }
         drop(one);
-        self.change(&id.ok_or(FeedsError::NotAMember)?, Some(*status), Some(options.clone())).await
+        let id = id.ok_or(FeedsError::NotAMember)?;
+        self.edit(&id, Some(*status), wanted).await?;
+        self.inherit_taken(&id, taken.taken.iter().cloned().collect()).await
     }
 
     /// The key and the row of the request with exactly this link.

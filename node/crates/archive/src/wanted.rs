@@ -250,7 +250,7 @@ impl WantedList {
     /// The requests that still want a video. There are none if it was removed, deleted, taken down or rejected.
     fn requests_of(&self, video: &VideoRow) -> Result<Vec<RequestRow>, StoreError> {
         let store = &self.catalogue.store;
-        if matches!(video.code, Some(Code::Disapproved | Code::Unwanted | Code::Parts | Code::Duplicate))
+        if video.code.is_some_and(Code::is_left_out)
             || !self.jobs.is_requested(video)
             || self.note(&video.id)?.is_removed
             || store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()

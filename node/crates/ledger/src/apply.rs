@@ -114,6 +114,7 @@ impl Catalogue {
                 request_rows::update(self, view, id, tx)?;
             }
             (Body::RequestChange(change), _) => request_rows::apply_change(self, view, entry, change, tx)?,
+            (Body::RequestFilter(filter), _) => request_rows::apply_filter(self, view, entry, filter, tx)?,
             (Body::Listing(listing), _) => listings::apply(self, view, entry, listing, tx)?,
             (Body::ListCount(count), _) => list_counts::apply(store, entry, count, tx)?,
             (Body::Capture(capture), _) => {

@@ -35,9 +35,10 @@ const WORKS: Table<bool> = Table::named("counted_feeds");
 const WORKS_PREFIX: &[u8] = b"works/";
 
 /// Kinds of entries that have an effect only from a member.
-const MEMBER_KINDS: [&str; 15] = [
+const MEMBER_KINDS: [&str; 16] = [
     "request",
     "request-change",
+    "request-filter",
     "listing",
     "list-count",
     "capture",
@@ -55,7 +56,8 @@ const MEMBER_KINDS: [&str; 15] = [
 /// The same for the kinds that have a further effect from an admin. The remaining kinds need no role.
 const ADMIN_KINDS: [&str; 7] = ["verdict", "block", "adult-mark", "removal", "viewers", "handover", "mirror"];
 /// Kinds of entries with downloads, videos or posts.
-const CONTENT_KINDS: [&str; 6] = ["request", "request-change", "listing", "capture", "said", "views"];
+const CONTENT_KINDS: [&str; 7] =
+    ["request", "request-change", "request-filter", "listing", "capture", "said", "views"];
 
 /// The numbers of entries from the start of a feed that count as those of a member, and of an admin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

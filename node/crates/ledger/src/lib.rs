@@ -17,6 +17,7 @@ pub mod encrypted_copies;
 pub mod events;
 pub mod failures;
 pub mod feeds;
+pub mod filters;
 pub mod group_measures;
 pub mod group_mirrors;
 pub mod group_viewers;

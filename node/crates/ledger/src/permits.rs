@@ -116,6 +116,7 @@ fn is_permitted(catalogue: &Catalogue, group: &GroupId, body: &Body) -> Result<b
         Body::Capture(capture) => return may_publish(catalogue, group, capture),
         Body::Request(request) => return may_name_link(catalogue, group, &request.url),
         Body::RequestChange(change) => return has_request(catalogue, group, &change.request),
+        Body::RequestFilter(filter) => return has_request(catalogue, group, &filter.request),
         Body::Listing(listing) => return has_request(catalogue, group, &listing.request),
         Body::ListCount(count) => return has_request(catalogue, group, &count.request),
         Body::Failure(failure) => match requests::job_key(&failure.job) {

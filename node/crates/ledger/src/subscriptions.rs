@@ -1,4 +1,4 @@
-//! The subscriptions of a group, as a function of its entries `request` and `request-change`.
+//! The subscriptions of a group, as a function of its entries `request`, `request-change` and `request-filter`.
 //!
 //! All requests for one source are one subscription until a change removes it. The next request then begins a new one. Every
 //! reader of a group has these records. Only members turn them into rows and jobs, with `apply::request_rows`.
@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 
 use horahora_protocol::{
-    Cid, Codec, NodeId, Timestamp,
+    Cid, Codec, NodeId, Timestamp, VideoId,
     entry::{Entry, Request},
     feed::FeedId,
+    filter::{FilterChange, Filters, RequestFilter},
     group::{Group, GroupId, Place, Role},
     request::{Options, RequestChange, RequestStatus},
 };
@@ -46,6 +47,10 @@ pub struct Subscription {
     pub url: String,
     pub status: RequestStatus,
     pub options: Options,
+    /// `None` if no entry has set any.
+    pub filters: Option<Filters>,
+    /// The videos that are exempt from the filters.
+    pub taken: BTreeSet<VideoId>,
     /// The oldest first; never empty.
     pub(crate) requests: Vec<Requested>,
     /// Time and writer of the latest change.
@@ -73,6 +78,7 @@ struct Event {
 enum Action {
     Request(Request),
     Change(RequestStatus, Options),
+    Filter(FilterChange),
 }
 
 impl Event {
@@ -85,6 +91,10 @@ impl Event {
             seq: entry.seq,
             action,
         }
+    }
+
+    fn is_change(&self) -> bool {
+        !matches!(self.action, Action::Request(_))
     }
 
     fn place(&self) -> Place {
@@ -233,11 +243,17 @@ pub(crate) fn forget_request(
 
 pub(crate) fn record_change(entry: &Entry, change: &RequestChange, batch: &mut Batch) {
     let event = Event::new(entry, change.request, Action::Change(change.stand, change.options.clone()));
-    batch.put(&CHANGES, &change_key(entry, change), &event);
+    batch.put(&CHANGES, &change_key(entry, &change.request), &event);
 }
 
-pub(crate) fn forget_change(entry: &Entry, change: &RequestChange, batch: &mut Batch) {
-    batch.remove(&CHANGES, &change_key(entry, change));
+pub(crate) fn record_filter(entry: &Entry, filter: &RequestFilter, batch: &mut Batch) {
+    let event = Event::new(entry, filter.request, Action::Filter(filter.change.clone()));
+    batch.put(&CHANGES, &change_key(entry, &filter.request), &event);
+}
+
+/// Forgets a change of a request's options or filters.
+pub(crate) fn forget_change(entry: &Entry, request: &Cid, batch: &mut Batch) {
+    batch.remove(&CHANGES, &change_key(entry, request));
 }
 
 /// Removes the records of a group, including those of `apply::listings`.
@@ -257,8 +273,8 @@ fn withdrawal_key((group, writer): (&GroupId, &NodeId), request: &Cid) -> Vec<u8
     [&key(group, b'w', &[request])[..], writer.public_key()].concat()
 }
 
-fn change_key(entry: &Entry, change: &RequestChange) -> Vec<u8> {
-    [key(&entry.group, b'c', &[&change.request]), key_of(entry)].concat()
+fn change_key(entry: &Entry, request: &Cid) -> Vec<u8> {
+    [key(&entry.group, b'c', &[request]), key_of(entry)].concat()
 }
 
 /// The requests for a source and the changes that count, in order.
@@ -283,8 +299,7 @@ fn sort(events: &mut [Event], is_from_admin: impl Fn(&Place) -> bool) {
     let follow_requests = |events: &mut [Event]| {
         for index in 0..events.len() {
             let Event { request, action: Action::Request(_), at, .. } = events[index] else { continue };
-            let is_its_change =
-                |event: &&mut Event| event.request == request && matches!(event.action, Action::Change(..));
+            let is_its_change = |event: &&mut Event| event.request == request && event.is_change();
             events
                 .iter_mut()
                 .filter(is_its_change)
@@ -301,7 +316,7 @@ fn sort(events: &mut [Event], is_from_admin: impl Fn(&Place) -> bool) {
     }
     follow_requests(events);
     events.sort_by_cached_key(|event| {
-        let is_change = matches!(event.action, Action::Change(..));
+        let is_change = event.is_change();
         (event.at, is_change, is_change && is_from_admin(&event.place()), event.place())
     });
 }
@@ -314,7 +329,9 @@ fn fold(events: Vec<Event>) -> Vec<Subscription> {
                 (current.status, current.options, current.changed) =
                     (status, in_effect(options), Some((at, node)));
             }
-            (Action::Change(..), None) => {}
+            (Action::Filter(FilterChange::Set(filters)), Some(current)) => current.filters = Some(filters),
+            (Action::Filter(FilterChange::Take(video)), Some(current)) => _ = current.taken.insert(video),
+            (Action::Change(..) | Action::Filter(_), None) => {}
             (Action::Request(request), Some(current)) if current.status != RequestStatus::Removed => {
                 current.options.follow |= request.follow && current.changed.is_none();
                 current.requests.push(Requested { id, node, at });
@@ -323,6 +340,8 @@ fn fold(events: Vec<Event>) -> Vec<Subscription> {
                 url,
                 status: RequestStatus::Active,
                 options: told_options(follow),
+                filters: None,
+                taken: BTreeSet::new(),
                 requests: vec![Requested { id, node, at }],
                 changed: None,
             }),

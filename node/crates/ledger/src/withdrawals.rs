@@ -7,6 +7,7 @@ use horahora_protocol::{
     community::Views,
     entry::{Body, Listing, kind_of},
     feed::FeedId,
+    filter::FilterChange,
     group::GroupId,
     group_mirror::{GroupMirror, MirrorChange, decode_post},
     message::EntryBlocks,
@@ -111,6 +112,10 @@ impl<'a> Withdrawn<'a> {
         let videos = match body {
             Body::Request(_) => return self.has_request(entry),
             Body::RequestChange(change) => return self.has_request(&change.request),
+            Body::RequestFilter(filter) => match &filter.change {
+                FilterChange::Take(video) if !self.has_request(&filter.request)? => vec![video],
+                FilterChange::Take(_) | FilterChange::Set(_) => return self.has_request(&filter.request),
+            },
             Body::Listing(listing) if self.has_request(&listing.request)? => return Ok(true),
             Body::Listing(listing) => listing.items.iter().map(|item| &item.video).collect(),
             Body::Confirmation(confirmation) => vec![&confirmation.video],

@@ -8,19 +8,20 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::Rank;
-use horahora_archive::audience::Audience;
+use horahora_archive::{audience::Audience, requests::Requests};
 use horahora_ledger::apply::requests::default_options;
 use horahora_net::{FeedSync, Net};
-use horahora_protocol::request::Options;
+use horahora_protocol::filter::{FilteredOptions, Filters};
 use horahora_sources::{sites::pasted_links, to_path};
-use horahora_web::{AddPage, AddPart, tr};
+use horahora_web::{AddPage, AddPart, Wish, tr};
 use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
     services::{
-        archiving::Archiving, link_suggestions::LinkSuggestions, list_checks::ListChecks,
-        memberships::Memberships, space_check::SpaceCheck, video_links::VideoLinks, videos::Videos,
+        archiving::Archiving, filters::preview_link, link_suggestions::LinkSuggestions,
+        list_checks::ListChecks, memberships::Memberships, space_check::SpaceCheck, video_links::VideoLinks,
+        videos::Videos,
     },
     state::frame::{Frames, page_frame},
 };
@@ -66,7 +67,7 @@ pub(crate) struct AddQuery {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct AddForm {
-    /// `check` to look for the missing videos of a list instead of downloading it.
+    /// `check` to look for the missing videos of a list instead of downloading it, or `preview` to try the options.
     #[serde(rename = "do")]
     action: String,
     #[serde(rename = "url", alias = "text")]
@@ -168,6 +169,7 @@ horahora_web_services::services! {
         list_checks: Service<ListChecks>,
         memberships: Service<Memberships>,
         net: Service<Net>,
+        requests: Service<Requests>,
         space_check: Service<SpaceCheck>,
         sync: Service<FeedSync>,
         add_dialog: AddDialog,
@@ -217,6 +219,12 @@ async fn add_links(
     let destination = services.memberships.destination_in_form(Some(&form.group), Some(&form.preselected))?;
     let links = pasted_links(&form.text)?;
     let options = form.options.options()?;
+    if form.action == "preview" {
+        let preview = Some(preview_link(&services.requests, &form.text, &options).await?);
+        let empty = empty_page(&services.add_dialog, headers, Some(&form.group)).await?;
+        let options = Wish { preview, ..form.options.fields("new") };
+        return show(horahora_web::add(&AddPage { options, text: form.text.clone(), ..empty }));
+    }
     // Only a group that gets a link needs the space.
     let is_all_secret = links.iter().all(|link| destination.overrides(link));
     let group = if is_all_secret { destination.storing(&form.text) } else { destination.chosen };
@@ -226,12 +234,12 @@ async fn add_links(
         show(horahora_web::add(&AddPage { options, text, shortage: Some(question), ..empty }))
     };
     if form.confirmed.is_empty()
-        && let Some(shortage) = services.space_check.of_pasted(&form.text, group, &options).await
+        && let Some(shortage) = services.space_check.of_pasted(&form.text, group, &options.options).await
     {
         return ask(shortage.text()).await;
     }
     let ends_filters = AtomicBool::new(false);
-    let change_options = |before: Options| {
+    let change_options = |before: FilteredOptions| {
         let needs_answer = form.confirmed.is_empty() && ends_a_filter(&before, &options);
         ends_filters.fetch_or(needs_answer, Ordering::Relaxed);
         Ok::<_, ApiError>(if needs_answer { before } else { options.clone() })
@@ -246,8 +254,16 @@ async fn add_links(
 }
 
 /// Whether a form lacks a filter that somebody has set for a known link. A start date does not count, because each subscription has one.
-fn ends_a_filter(before: &Options, new: &Options) -> bool {
-    (before.title.is_some() && new.title.is_none())
+fn ends_a_filter(before: &FilteredOptions, new: &FilteredOptions) -> bool {
+    let are_set = |filters: &Filters| {
+        let Filters { min_length_s, max_length_s, without_words, without_tags } = filters;
+        [min_length_s.is_some(), max_length_s.is_some(), !without_words.is_empty(), !without_tags.is_empty()]
+    };
+    let ends_exclusion =
+        are_set(&before.filters).into_iter().zip(are_set(&new.filters)).any(|(was, is)| was && !is);
+    let (before, new) = (&before.options, &new.options);
+    ends_exclusion
+        || (before.title.is_some() && new.title.is_none())
         || (!before.media && new.media)
         || (before.newest.is_some() && new.newest.is_none())
         || (before.max_height.is_some() && new.max_height.is_none())
@@ -272,7 +288,7 @@ async fn empty_page(
     Ok(AddPage {
         frame: page_frame(&services.frames, headers),
         groups: choices(&services.audience, &services.memberships, group, false).await,
-        options: request_options::of("new", &default_options()),
+        options: request_options::of("new", &FilteredOptions::new(default_options(), Filters::default())),
         // Files leave as soon as they are chosen, so the audience of the last link must not apply to them.
         upload: upload_form(&services.upload_offer, headers, "").await?,
         apps: shared_links::help(headers),

@@ -1,9 +1,13 @@
 //! Converts the options of a request to form fields and back.
 
-use horahora_protocol::request::{Options, Priority};
+use horahora_protocol::{filter::FilteredOptions, request::Priority};
 use horahora_system::settings::written;
 use horahora_web::Wish;
-use horahora_web_services::{error::ApiError, format::date, services::archiving::apply_options};
+use horahora_web_services::{
+    error::ApiError,
+    format::{date, duration},
+    services::archiving::apply_options,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,6 +23,9 @@ pub(super) struct OptionsForm {
     newest: String,
     since: String,
     title: String,
+    min_length: String,
+    max_length: String,
+    without_tags: String,
     max_height: String,
     max_size: String,
     priority: String,
@@ -26,7 +33,7 @@ pub(super) struct OptionsForm {
 
 impl OptionsForm {
     /// The options, validated like those of the API.
-    pub(crate) fn options(&self) -> Result<Options, ApiError> {
+    pub(crate) fn options(&self) -> Result<FilteredOptions, ApiError> {
         let text = |text: &str| if text.trim().is_empty() { Value::Null } else { json!(text.trim()) };
         // The field is in MB.
         let size = written::megabytes(&self.max_size).map(|size| json!(size.saturating_mul(MEGABYTE)));
@@ -37,16 +44,19 @@ impl OptionsForm {
             "newest": text(&self.newest),
             "since": text(&self.since),
             "title": text(&self.title),
+            "min_length_s": text(&self.min_length),
+            "max_length_s": text(&self.max_length),
+            "without_tags": text(&self.without_tags),
             "max_height": text(&self.max_height),
             "priority": if self.priority.is_empty() { "usual" } else { self.priority.as_str() },
             "max_bytes": size.unwrap_or_else(|_| text(&self.max_size)),
         });
-        apply_options(&wanted, Options::default())
+        apply_options(&wanted, FilteredOptions::default())
     }
 
     /// The names and values of the fields, to send them again after a question.
-    pub(crate) fn into_pairs(self) -> [(&'static str, String); 9] {
-        let Self { follow, comments, words, newest, since, title, max_height, max_size, priority } = self;
+    pub(crate) fn into_pairs(self) -> [(&'static str, String); 12] {
+        let Self { follow, comments, words, newest, since, title, max_height, max_size, priority, .. } = self;
         [
             ("follow", follow),
             ("comments", comments),
@@ -54,6 +64,9 @@ impl OptionsForm {
             ("newest", newest),
             ("since", since),
             ("title", title),
+            ("min_length", self.min_length),
+            ("max_length", self.max_length),
+            ("without_tags", self.without_tags),
             ("max_height", max_height),
             ("max_size", max_size),
             ("priority", priority),
@@ -70,15 +83,23 @@ impl OptionsForm {
             newest: self.newest.clone(),
             since: self.since.clone(),
             title: self.title.clone(),
+            min_length: self.min_length.clone(),
+            max_length: self.max_length.clone(),
+            without_tags: self.without_tags.clone(),
             max_height: self.max_height.clone(),
             max_size: self.max_size.clone(),
             priority: self.priority.clone(),
+            preview: None,
         }
     }
 }
 
 /// The form fields for some options.
-pub(super) fn of(id: &str, options: &Options) -> Wish {
+pub(super) fn of(id: &str, all: &FilteredOptions) -> Wish {
+    let FilteredOptions { options, filters } = all;
+    let length = |seconds: Option<u32>| {
+        seconds.map(|seconds| duration(u64::from(seconds) * 1_000)).unwrap_or_default()
+    };
     let number = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
     Wish {
         id: id.to_owned(),
@@ -87,10 +108,14 @@ pub(super) fn of(id: &str, options: &Options) -> Wish {
         metadata_only: !options.media,
         newest: number(options.newest.map(u64::from)),
         since: options.since.map(|at| date(at.0)).unwrap_or_default(),
-        title: options.title.clone().unwrap_or_default(),
+        title: all.title().unwrap_or_default(),
+        min_length: length(filters.min_length_s),
+        max_length: length(filters.max_length_s),
+        without_tags: filters.without_tags.join(", "),
         max_height: number(options.max_height.map(u64::from)),
         max_size: number(options.max_bytes.map(|bytes| bytes / MEGABYTE)),
         priority: priority(options.priority).to_owned(),
+        preview: None,
     }
 }
 

@@ -3,6 +3,7 @@
 use axum::{
     Form,
     extract::{Path, Query},
+    http::HeaderMap,
 };
 use horahora_accounts::Rank;
 use horahora_archive::requests::{RequestView, Requests};
@@ -10,7 +11,7 @@ use horahora_protocol::request::RequestStatus;
 use horahora_storage::tables::Code;
 use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
 use horahora_web::{
-    DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, ShortagePage, StateView, tr,
+    DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, ShortagePage, StateView, Wish, tr,
 };
 use horahora_web_services::{
     Service,
@@ -19,6 +20,7 @@ use horahora_web_services::{
     params::{cursor, cursor_text},
     services::{
         archiving::{Archiving, request_id},
+        filters::preview,
         space_check::{SpaceCheck, widens_to_whole_list},
     },
     state::frame::{Frames, page_frame},
@@ -37,11 +39,15 @@ use crate::{
 
 /// Number of videos per page.
 const VIDEOS: usize = 100;
+/// Number of videos from the start of a request on which a preview tries the options.
+const PREVIEWED_VIDEOS: usize = 1_000;
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct Notice {
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct RequestQuery {
     /// Present if the link stayed in the household because of its secret.
     secret: Option<String>,
+    /// `filtered` for the videos that the filters leave out.
+    show: Option<String>,
 }
 
 /// `GET /archive/{id}`: a request with the state of each of its videos.
@@ -53,12 +59,31 @@ pub(crate) async fn page(
 
     Path(id): Path<String>,
     Query(view): Query<PageOptions>,
-    Query(notice): Query<Notice>,
+    Query(query): Query<RequestQuery>,
 ) -> PageResult {
-    let cid = request_id(&id)?;
+    let page = build(&archiving, &request_rows, (&frames, &headers), viewer, &id, view.after, query).await?;
+    let render = if view.fragment.is_some() { horahora_web::request_live } else { horahora_web::request };
+    show(render(&page))
+}
+
+async fn build(
+    archiving: &Archiving,
+    request_rows: &RequestRows,
+    (frames, headers): (&Frames, &HeaderMap),
+    viewer: Viewer,
+    id: &str,
+    position: Option<String>,
+    query: RequestQuery,
+) -> Result<RequestPage, ApiError> {
+    let cid = request_id(id)?;
     let request = archiving.request(viewer, &cid)?;
-    let after = view.after.as_deref().map(cursor).transpose()?;
-    let (videos, next) = archiving.videos(viewer, &cid, after.as_deref(), VIDEOS)?;
+    let after = position.as_deref().map(cursor).transpose()?;
+    let shows_filtered = query.show.as_deref() == Some("filtered");
+    let (videos, next) = if shows_filtered {
+        archiving.left_out(viewer, cid, after, VIDEOS).await?
+    } else {
+        archiving.videos(viewer, &cid, after.as_deref(), VIDEOS)?
+    };
     let line = |video: &VisibleVideo| JobRow {
         id: video.id.to_string(),
         title: video.title.clone(),
@@ -69,26 +94,26 @@ pub(crate) async fn page(
         progress: None,
         state: StateView::of(video.state.name()),
     };
-    let path = format!("/archive/{id}");
-    let from = view.after.map(|after| format!("&after={after}")).unwrap_or_default();
+    let path = format!("/archive/{id}?{}", if shows_filtered { "show=filtered&" } else { "" });
+    let from = position.as_ref().map(|after| format!("&after={after}")).unwrap_or_default();
     let left_out = request.left_out.clone().unwrap_or_default();
-    let page = RequestPage {
-        frame: page_frame(&frames, &headers),
-        here: format!("{path}?fragment=live{from}"),
-        row: request_view(&request_rows, &request, viewer, VIDEOS)?,
-        is_secret_link: notice.secret.is_some(),
+    Ok(RequestPage {
+        frame: page_frame(frames, headers),
+        shows_filtered,
+        after: position.unwrap_or_default(),
+        here: format!("{path}fragment=live{from}"),
+        row: request_view(request_rows, &request, viewer, VIDEOS)?,
+        is_secret_link: query.secret.is_some(),
         videos: videos.iter().map(line).collect(),
-        more: next.map(|key| format!("{path}?after={}", cursor_text(&key))),
+        more: next.map(|key| format!("{path}after={}", cursor_text(&key))),
         left_out_more: left_out.count.saturating_sub(left_out.first.len() as u64),
         left_out: left_out.first.into_iter().map(|(name, why)| (name, translated(&why))).collect(),
-    };
-    let render = if view.fragment.is_some() { horahora_web::request_live } else { horahora_web::request };
-    show(render(&page))
+    })
 }
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct RequestForm {
-    /// `pause`, `resume`, `retry`, `subscribe`, `edit` or `remove`.
+    /// `pause`, `resume`, `retry`, `subscribe`, `edit`, `preview`, `take` or `remove`.
     #[serde(rename = "do")]
     what: String,
     /// The filter of the page that sent the form.
@@ -97,23 +122,37 @@ pub(crate) struct RequestForm {
     /// `true` if the user has confirmed options whose videos do not fit.
     #[serde(default)]
     confirmed: String,
+    /// The video to take.
+    #[serde(default)]
+    video: String,
+    /// The position in the list of left-out videos that sent the form.
+    #[serde(default)]
+    after: String,
     #[serde(flatten)]
     wish: OptionsForm,
 }
 
+horahora_web_services::services! {
+    /// Acts on the buttons of a request.
+    pub(crate) struct RequestButtons {
+        archiving: Service<Archiving>,
+        requests: Service<Requests>,
+        space_check: Service<SpaceCheck>,
+        request_rows: RequestRows,
+        frames: Frames,
+    }
+}
+
 /// `POST /archive/{id}`: the buttons of a request.
 pub(crate) async fn change(
-    archiving: Service<Archiving>,
-    requests: Service<Requests>,
-    space_check: Service<SpaceCheck>,
-    frames: Frames,
+    RequestButtons { archiving, requests, space_check, request_rows, frames }: RequestButtons,
     Visit { headers, viewer, .. }: Visit,
     Path(id): Path<String>,
     Form(change): Form<RequestForm>,
 ) -> PageResult {
     let cid = request_id(&id)?;
     if change.what == "edit" && change.confirmed.is_empty() {
-        let (request, options) = (archiving.request(viewer, &cid)?, change.wish.options()?);
+        let (request, options) = (archiving.request(viewer, &cid)?, change.wish.options()?.options);
         if widens_to_whole_list(&request.options, &options)
             && let Some(shortage) =
                 space_check.of_pasted(&request.url, request.group.parse().ok(), &options).await
@@ -130,11 +169,26 @@ pub(crate) async fn change(
         "pause" => requests.change(&cid, Some(RequestStatus::Paused), None).await?,
         "resume" => requests.change(&cid, Some(RequestStatus::Active), None).await?,
         "remove" => requests.change(&cid, Some(RequestStatus::Removed), None).await?,
-        "edit" => requests.change(&cid, None, Some(change.wish.options()?)).await?,
+        "edit" => requests.edit(&cid, None, change.wish.options()?).await?,
+        "preview" => {
+            let (videos, _) = archiving.videos(viewer, &cid, None, PREVIEWED_VIDEOS)?;
+            let preview = Some(preview(&change.wish.options()?, videos.iter().map(|video| &**video)));
+            let query = RequestQuery::default();
+            let mut page =
+                build(&archiving, &request_rows, (&frames, &headers), viewer, &id, None, query).await?;
+            page.row.wish = Wish { preview, ..change.wish.fields(&id) };
+            return show(horahora_web::request(&page));
+        }
+        "take" => {
+            archiving.take(viewer, &cid, &[change.video]).await?;
+            let after = cursor(&change.after).ok().filter(|key| !key.is_empty());
+            let from = after.map(|key| format!("&after={}", cursor_text(&key))).unwrap_or_default();
+            return redirect(&format!("/archive/{id}?show=filtered{from}#videos"));
+        }
         "retry" => requests.retry(&cid).await?,
         "subscribe" => requests.want_too(&cid).await?,
         _ => {
-            let message = "`do` must be pause, resume, retry, subscribe, edit or remove.";
+            let message = "`do` must be pause, resume, retry, subscribe, edit, preview, take or remove.";
             return Err(ApiError::bad("bad-stand", message));
         }
     }
@@ -163,7 +217,7 @@ pub(super) fn missing(
         return Ok(Missing::default());
     }
     for video in &visibility.videos(viewer, &request.failed_videos)? {
-        if matches!(video.code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate)) {
+        if video.code.is_some_and(Code::is_left_out) {
             missing.skipped += 1;
         } else if missing.first.len() < named {
             missing.first.push(MissingVideo {
@@ -185,7 +239,9 @@ pub(super) fn next_step(code: Option<Code>, viewer: Viewer, request: &str) -> Op
         Code::Gone | Code::Legal => (Rank::Admin, "step-upload", "/add?kind=files".to_owned()),
         Code::Login => (Rank::Admin, "step-cookies", "/settings?section=sites#cookies".to_owned()),
         Code::Geo => (Rank::Admin, "step-proxy", "/settings?section=sites#more".to_owned()),
-        Code::Unwanted => (Rank::Moderator, "step-options", format!("/archive/{request}#change")),
+        Code::Unwanted | Code::Filtered => {
+            (Rank::Moderator, "step-options", format!("/archive/{request}#change"))
+        }
         _ => return None,
     };
     viewer.is(rank).then(|| NextStep { text: tr(text).into(), href })

@@ -122,7 +122,7 @@ pub(crate) async fn change(
             (page.url, page.shortage) = (form.url, Some(shortage.text()));
             return show(horahora_web::subscriptions(&page));
         }
-        let error = match services.following.follow_link(subscriber, &form.url, group, existing).await {
+        let error = match services.following.follow_link(subscriber, &form.url, group, existing, None).await {
             // The page of the request shows the first listing, and the reason if it fails.
             Ok(request) => {
                 let notice = if destination.overrides(&form.url) { "?secret=1" } else { "" };

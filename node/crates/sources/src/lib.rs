@@ -513,7 +513,7 @@ impl Ingest {
         let tools = self.tools_for(url).await;
         let details = Quality { media: false, comments: false, ..Quality::ANY };
         let download = Download { url, dir, quality: details, parts: &PartOptions::none() };
-        download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.map(|_| ())
+        download.run(&tools, &access, &|_: &Item| Ok(()), &|_| Ok(())).await.map(|_| ())
     }
 
     /// The settings for the first attempt of a download, if it is made without the account.
@@ -598,7 +598,7 @@ impl Ingest {
         dir: &Path,
         quality: Quality,
         choice: Arc<anthology::PartChoice>,
-        known: impl Fn(&[VideoId]) -> Result<(), Failure> + Send + Sync,
+        known: impl Fn(&Item) -> Result<(), Failure> + Send + Sync,
         progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
     ) -> Result<DownloadOutcome, Failure> {
         let parts = &PartOptions { choice: Some(choice), ..PartOptions::QUICK };
@@ -624,7 +624,7 @@ impl Ingest {
     async fn download(
         &self,
         download: Download<'_>,
-        known: impl Fn(&[VideoId]) -> Result<(), Failure> + Send + Sync,
+        known: impl Fn(&Item) -> Result<(), Failure> + Send + Sync,
         progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
     ) -> Result<DownloadOutcome, Failure> {
         let url = download.url;
@@ -633,9 +633,9 @@ impl Ingest {
         let mut refusal = None;
         let mut tries = self.tries(url).await;
         let has_details = AtomicBool::new(false);
-        let known = |names: &[VideoId]| {
+        let known = |item: &Item| {
             has_details.store(true, Ordering::Relaxed);
-            known(names)
+            known(item)
         };
         let fetched = loop {
             let tools = Arc::clone(tries.tools());

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use horahora_protocol::{VideoId, missing::Part};
+use horahora_protocol::missing::Part;
 use horahora_storage::tables::{Code, Failure};
 use horahora_system::{
     boxed,
@@ -123,7 +123,7 @@ async fn try_video(ingest: &Ingest, url: &str, passed: &mut Vec<String>) -> Resu
     let ingest = if is_hls { ingest.clone() } else { with_test_option(ingest) };
     let (dir, has_formats, received) = (new_folder()?, AtomicBool::new(false), AtomicU64::new(0));
     // The driver names the video once it has chosen formats.
-    let chosen = |_: &[VideoId]| {
+    let chosen = |_: &crate::Item| {
         has_formats.store(true, Ordering::Relaxed);
         Ok(())
     };

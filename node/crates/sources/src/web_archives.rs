@@ -46,7 +46,7 @@ pub async fn fetch(
     let parts = PartOptions::default();
     let tools = ingest.tools_for(&url).await;
     let download = Download { url: &url, dir, quality, parts: &parts };
-    let outcome = download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &progress).await;
+    let outcome = download.run(&tools, &access, &|_: &crate::Item| Ok(()), &progress).await;
     match ingest.note(&url, RequestKind::List, outcome).await {
         Ok(DownloadOutcome::Files(fetched)) => {
             if fetched.missing.iter().any(|part| part.code == Some(Code::RateLimited.name())) {

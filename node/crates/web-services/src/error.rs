@@ -353,7 +353,10 @@ impl From<RequestError> for ApiError {
             RequestError::InPlace => Self::bad("not-in-place", error.to_string()),
             RequestError::Folder(_) => Self::bad("no-such-folder", error.to_string()),
             RequestError::Verdict => Self::bad("bad-verdict", error.to_string()),
-            RequestError::TooLong => Self::bad("bad-option", error.to_string()),
+            RequestError::TooLong | RequestError::FilteredImport => {
+                Self::bad("bad-option", error.to_string())
+            }
+            RequestError::NotListed(_) => Self::bad("not-listed", error.to_string()),
             RequestError::Site(failure) => {
                 let text = reason_text(Some(failure.code), Some(&failure.reason)).unwrap_or_default();
                 Self::new(StatusCode::BAD_GATEWAY, "site-failed", failure.reason).with_text(text)

@@ -18,6 +18,7 @@ pub mod deletions;
 pub mod encrypted_copies;
 pub mod file_audiences;
 pub mod file_versions;
+pub mod filters;
 pub mod finding;
 pub mod folders;
 pub mod follow_links;

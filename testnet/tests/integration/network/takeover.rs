@@ -23,7 +23,8 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     let (mut heir, _heir_dir) = start(&fixture).await;
     old.cli_json(&["group", "create", "Old", "--public"]).await.unwrap();
     old.cli_json(&["approve", "niconico:sm30001", "--refuse", "--reason", "A letter"]).await.unwrap();
-    let tag = request(&old, json!({ "url": tag_url("KEPT_3"), "options": { "max_height": 720 } })).await;
+    let options = json!({ "max_height": 720, "title": "-配信", "without_tags": ["切り抜き"] });
+    let tag = request(&old, json!({ "url": tag_url("KEPT_3"), "options": options })).await;
     until_stored(&old, &video(2)).await;
     until_stored(&old, &video(3)).await;
     let paused = request(&old, json!({ "url": tag_url("PAUSED_0") })).await;

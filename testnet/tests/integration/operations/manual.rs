@@ -81,6 +81,7 @@ async fn add_videos(manual: &mut Manual, node: &Node, site: &str, files: &str) {
     manual.run(dir, "check-list URL", &[&link]).await;
     manual.run(dir, "follow URL", &[&channel]).await;
     until_idle(node).await.unwrap();
+    manual.run(dir, "follow URL --max-length 10m --title=-配信", &[&channel]).await;
     manual.run(dir, "unfollow URL", &[&channel]).await;
     let is_found = async || Ok(manual.run(dir, "search piano", &[]).await.contains("1 found"));
     node.until("the import is indexed", is_found).await.unwrap();

@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on a node that admits visitors, unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 208] = [
+pub(crate) const RIGHTS: [(&str, &str); 209] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
@@ -121,6 +121,7 @@ pub(crate) const RIGHTS: [(&str, &str); 208] = [
     ("POST /api/v1/requests/{request}", "moderator"),
     ("DELETE /api/v1/requests/{request}", "moderator"),
     ("POST /api/v1/requests/{request}/retry", "moderator"),
+    ("POST /api/v1/requests/{request}/take", "moderator"),
     ("POST /moderate", "moderator"),
     ("GET /api/v1/approvals", "moderator"),
     ("POST /api/v1/approvals", "moderator"),

@@ -51,6 +51,9 @@ pub(crate) struct WantedOptions {
     pub(crate) newest: Option<u32>,
     pub(crate) since: Option<Since>,
     pub(crate) title: Option<String>,
+    pub(crate) min_length_s: Option<u32>,
+    pub(crate) max_length_s: Option<u32>,
+    pub(crate) without_tags: Option<Vec<String>>,
     pub(crate) max_height: Option<u32>,
     pub(crate) max_bytes: Option<u64>,
     pub(crate) media: bool,
@@ -75,6 +78,13 @@ pub(crate) struct RequestChange {
     pub(crate) stand: Option<request::RequestStatus>,
     #[schema(value_type = Option<WantedOptions>)]
     pub(crate) options: Option<Value>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TakenVideos {
+    #[schema(min_items = 1)]
+    pub(crate) videos: Vec<String>,
 }
 
 #[derive(Deserialize, ToSchema)]

@@ -79,6 +79,15 @@ pub struct Options {
     pub newest: Option<u32>,
     pub since: Option<u64>,
     pub title: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = u32)]
+    pub min_length_s: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = u32)]
+    pub max_length_s: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Vec<String>)]
+    pub without_tags: Option<Vec<String>>,
     pub max_height: Option<u32>,
     pub max_bytes: Option<u64>,
     pub comments: bool,
@@ -113,6 +122,8 @@ pub struct Request {
     pub videos: Vec<String>,
     pub count: u64,
     pub counts: Counts,
+    #[serde(default)]
+    pub filtered: u64,
     pub completeness: Option<Completeness>,
     pub subscribers: u32,
     pub subscribed: bool,
@@ -383,7 +394,9 @@ mod tests {
             ..usual.clone()
         };
         for options in [usual, other] {
-            assert_eq!(json!(Options::from(options.clone())), json!(options));
+            let all =
+                horahora_protocol::filter::FilteredOptions { options: options.clone(), ..Default::default() };
+            assert_eq!(json!(Options::from(all)), json!(options));
         }
     }
 }

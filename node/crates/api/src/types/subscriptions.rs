@@ -37,4 +37,6 @@ pub(crate) struct NewSubscription {
     pub(crate) url: String,
     pub(crate) group: Option<String>,
     pub(crate) existing: Option<bool>,
+    #[schema(value_type = Option<super::bodies::WantedOptions>)]
+    pub(crate) options: Option<serde_json::Value>,
 }

@@ -16,7 +16,7 @@ use horahora_storage::{
 use horahora_system::clock;
 use tokio::sync::broadcast;
 
-use super::{Deps, check, on_steady_clock, outputs::Machines};
+use super::{Deps, check, group_claims::NEVER, on_steady_clock, outputs::Machines};
 
 /// Handles a job of this node that ended without a result, and reports the reason to the group.
 pub(super) async fn end_own_job(
@@ -43,12 +43,17 @@ pub(super) async fn end_own_job(
             machines.perform_outputs(group).await?;
             continue;
         }
+        // No failure is reported, because the other members would take it as final. They get the video's details instead.
+        let is_code = |code: Code| ended.failure.as_ref().is_some_and(|(name, _)| *name == code.name());
+        if is_code(Code::Disapproved) || is_code(Code::Filtered) {
+            claims.give_back(now, job, NEVER);
+            machines.perform_outputs(group).await?;
+            continue;
+        }
         let until = on_steady_clock(now, ended.not_before);
         let (outcome, verdict) = match ended.state {
             // A legal block often covers only one country.
-            State::Gone if ended.failure.as_ref().is_some_and(|(code, _)| *code == Code::Legal.name()) => {
-                (Outcome::NotHere, Verdict::NotHere)
-            }
+            State::Gone if is_code(Code::Legal) => (Outcome::NotHere, Verdict::NotHere),
             State::Gone | State::Refused => (Outcome::Gone, Verdict::Gone),
             State::NeedsOperator | State::Failed => (Outcome::NotHere, Verdict::NotHere),
             State::Queued | State::Running | State::Waiting | State::Done => {

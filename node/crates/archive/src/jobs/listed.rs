@@ -6,7 +6,7 @@ use horahora_ledger::{
     apply,
     audiences::Action,
     catalogue::{Transaction, introduce},
-    group_mirrors, losses,
+    filters, group_mirrors, losses,
     source_rules::is_only_for_others,
 };
 use horahora_protocol::{
@@ -182,7 +182,10 @@ impl ListedVideos {
                 self.want_capture(&mut tx, item, group, reason)?;
                 let is_new = self.add_to_request(&mut tx, &mut row, item, *group)?;
                 let is_deleted = is_replayed && is_outranked(&self.deps, &row, &item.id)?;
-                if (is_new || (default.is_some() && !is_deleted)) && !protected.contains(&item.id) {
+                if (is_new || (default.is_some() && !is_deleted))
+                    && !protected.contains(&item.id)
+                    && !self.is_left_out(&tx, &row, item)?
+                {
                     shared.push(item);
                 }
                 // This request may pause the video, or end its pause.
@@ -228,6 +231,15 @@ impl ListedVideos {
         }
         self.publisher.share(&offered, chosen).await?;
         self.publisher.share(&others, None).await
+    }
+
+    /// A request does not share a stored video that its filters leave out.
+    fn is_left_out(&self, batch: &Batch, row: &RequestRow, item: &Item) -> Result<bool, StoreError> {
+        let store = &self.deps.store;
+        let Some(video) = store.get_after(batch, &VIDEOS, item.id.as_str().as_bytes())? else {
+            return Ok(false);
+        };
+        Ok(filters::of_request(store, batch, row, &video)?.is_some())
     }
 
     /// A default group does not learn of the new videos that this node's own list shows as restricted.

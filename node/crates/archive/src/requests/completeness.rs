@@ -87,8 +87,7 @@ fn is_gone(video: &VideoRow) -> bool {
 }
 
 fn standing(state: State, code: Option<Code>, has_copy: bool, is_deleted: bool) -> Standing {
-    let is_unwanted =
-        matches!(code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate | Code::Parts));
+    let is_unwanted = code.is_some_and(Code::is_left_out);
     match state {
         _ if has_copy => Standing::Archived,
         _ if is_deleted || is_unwanted => Standing::LeftOut,

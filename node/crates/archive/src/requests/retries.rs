@@ -84,5 +84,5 @@ impl Requests {
 
 /// Whether a job with this code waits or has ended because of a decision, which a retry does not change.
 fn is_on_purpose(code: Code) -> bool {
-    matches!(code, Code::Approval | Code::Disapproved | Code::Unwanted | Code::Duplicate | Code::Parts)
+    code == Code::Approval || code.is_left_out()
 }

@@ -7,10 +7,12 @@ use horahora_ledger::{
     catalogue::{Catalogue, source_names},
     events::Events,
     feeds::Feeds,
+    filters::{self, filtered_options},
     withdrawals::GroupWithdrawals,
 };
 use horahora_protocol::{
     Cid, Timestamp, VideoId,
+    filter::{FilteredOptions, Filters},
     group::GroupId,
     request::{Options, RequestStatus},
 };
@@ -99,8 +101,11 @@ pub struct RequestView {
     pub group: String,
     /// Whether the request is active, paused or removed.
     pub stand: RequestStatus,
-    /// Options, such as quality and filters.
+    /// Options, such as the quality.
     pub options: Options,
+    pub filters: Filters,
+    /// Number of videos that the filters leave out.
+    pub filtered: u64,
     /// Time of the last check for new videos, if the source is followed.
     pub checked_at: Option<Timestamp>,
     /// Time of the next automatic check for new videos, if the source is followed.
@@ -120,6 +125,13 @@ pub struct RequestView {
     /// Whether a member has withdrawn one of its videos. The rows of the videos do not show that.
     #[serde(skip)]
     pub has_withdrawn: bool,
+}
+
+impl RequestView {
+    #[must_use]
+    pub fn filtered_options(&self) -> FilteredOptions {
+        FilteredOptions { options: self.options.clone(), filters: self.filters.clone() }
+    }
 }
 
 /// Number of videos in each state.
@@ -190,7 +202,7 @@ impl Views {
     /// Returns the view of a request. The counts of a long one may be a little outdated. With `reuses_counts`, they are those
     /// of the last view, however old.
     pub(super) fn view(&self, row: &RequestRow, reuses_counts: bool) -> Result<RequestView, StoreError> {
-        let options = options_of(row);
+        let FilteredOptions { options, filters } = filtered_options(row);
         let named = videos_of(&self.store, &row.id, None, MAX_IDS)?;
         let checks = self.checks.checks_of(row)?;
         let placement = self.audience.placement_of(row)?;
@@ -223,6 +235,8 @@ impl Views {
             failed_videos: Vec::new(),
             has_withdrawn: false,
             options,
+            filters,
+            filtered: 0,
         };
         let listing = self.checks.unfinished_listing(row)?;
         if row.count == 0 && listing.is_none() {
@@ -429,6 +443,12 @@ impl Views {
                     }
                     continue;
                 };
+                let is_filtered = filters::of_request(&self.store, &Batch::default(), row, &video)?.is_some();
+                sum.filtered += u64::from(is_filtered);
+                if is_filtered && row.is_list() {
+                    sum.skip();
+                    continue;
+                }
                 if sum.offer.is_none() || video.stays_at_home() {
                     sum.offer = self.offer(row, &video)?;
                 }
@@ -467,7 +487,6 @@ impl Views {
                 }
                 if row.is_list() && is_too_old(&video) {
                     sum.skip();
-                    sum.completeness.left_out += 1;
                 } else {
                     let is_short = missing_parts::of_video(&self.store, &video, &self.feeds.me())?
                         .iter()
@@ -587,6 +606,8 @@ struct Sum {
     completeness: Completeness,
     /// Number of the videos that are shorter than their site announces.
     short: u64,
+    /// Number of the videos that the filters leave out.
+    filtered: u64,
     /// The reason why the group lacks the first video that it did not get.
     offer: Option<&'static str>,
     videos: u64,
@@ -598,15 +619,17 @@ struct Sum {
 }
 
 impl Sum {
-    /// Counts a video that the request never wanted. Some lists have no dates, so that only the download finds this out.
+    /// Counts a video that the request does not want. Some lists have no dates, so that only the download finds this out.
     fn skip(&mut self) {
+        self.completeness.left_out += 1;
         self.videos += 1;
         self.progress += 1.0;
     }
 
     /// Counts a video that has left the group together with its capture.
     fn add_dropped(&mut self) {
-        self.skip();
+        self.videos += 1;
+        self.progress += 1.0;
         self.counts.failed += 1;
         self.completeness.add_missing(1);
         self.has_withdrawn = true;
@@ -635,7 +658,8 @@ impl Sum {
     /// Sets the state of the request. With one video, it is the state of that video. With several, it is the first one in
     /// `order` that a video has.
     fn write_to(self, view: &mut RequestView) {
-        let Self { counts, videos, progress, first, failed_videos, has_withdrawn, .. } = self;
+        let Self { counts, videos, progress, first, failed_videos, has_withdrawn, filtered, .. } = self;
+        view.filtered = filtered;
         view.has_withdrawn = has_withdrawn;
         view.failed_videos = failed_videos;
         view.counts = counts;

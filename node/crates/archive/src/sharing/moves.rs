@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use horahora_ledger::{
-    apply::requests::{self, options_of},
+    apply::requests,
     audiences::{AUDIENCES, Action},
     catalogue::Transaction,
     events::Event,
     feeds::FeedsError,
+    filters::filtered_options,
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
 use horahora_storage::{
@@ -158,7 +159,7 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
     }
     // The user has confirmed the move, so an earlier Household must not outrank the group.
     sharing.audience.forget_choice(&old, group)?;
-    let options = options_of(&old);
+    let options = filtered_options(&old);
     let new = match sharing.requests.submit(&old.url, group, |_| Ok::<_, RequestError>(options.clone())).await
     {
         Err(RequestError::Source(error)) => {
@@ -179,6 +180,9 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
     };
     let is_own =
         requests::find(&sharing.store, &new)?.is_some_and(|(_, new)| sharing.requests.may_change(&new));
+    if is_own && !old.taken.is_empty() {
+        sharing.requests.inherit_taken(&new, old.taken.iter().cloned().collect()).await?;
+    }
     if old.stand == RequestStatus::Paused && is_own {
         sharing.requests.change(&new, Some(RequestStatus::Paused), None).await?;
     }

@@ -1,7 +1,7 @@
-//! Decides whether jobs may start: a request for the video must be active, and its group must approve.
+//! Decides whether jobs may start: a request for the video must be active and not filter it out, and its group must approve.
 
 use horahora_protocol::{
-    Cid, Timestamp, VideoId,
+    Timestamp, VideoId,
     approval::Subject,
     entry::Body,
     request::{RequestChange, RequestStatus},
@@ -20,6 +20,7 @@ use super::requests::{canonical, find, find_after, is_local, list_job, put, sour
 use crate::{
     approval::{Approvals, subjects_of},
     catalogue::{Catalogue, Transaction},
+    filters,
 };
 
 /// Start time of paused jobs: the year 2100, so never.
@@ -45,6 +46,7 @@ pub fn change_request(
     change: &RequestChange,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
+    let filters = filters::filtered_options(row).filters;
     let before = std::mem::replace(&mut row.stand, change.stand);
     row.options = Some(change.options.clone());
     put(tx, key, row);
@@ -60,12 +62,40 @@ pub fn change_request(
         }
     }
     update_job(store, tx, &list_job(row).key, row.stand, None)?;
+    let has_changed = before != row.stand || filters != filters::filtered_options(row).filters;
+    update_videos(store, approvals, row, has_changed, tx)
+}
+
+/// Adds the effects of a request's new filters and taken videos to the transaction, in the same way.
+pub(crate) fn change_filters(
+    store: &Store,
+    approvals: &Approvals,
+    before: &RequestRow,
+    row: &RequestRow,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    for id in before.taken.symmetric_difference(&row.taken) {
+        let video = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())?;
+        if video.is_some_and(|video| video.requests.contains(&row.id)) {
+            update_video(store, approvals, tx, Some(row), id)?;
+        }
+    }
+    if before.filters == row.filters { Ok(()) } else { update_videos(store, approvals, row, true, tx) }
+}
+
+fn update_videos(
+    store: &Store,
+    approvals: &Approvals,
+    row: &RequestRow,
+    has_changed: bool,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
     let id = row.id.to_bytes();
     if row.count <= PAGE.get() as u64 {
         for (_, video) in store.scan_after(tx, &REQUEST_VIDEOS, &id)? {
             update_video(store, approvals, tx, Some(row), &video)?;
         }
-    } else if before != row.stand {
+    } else if has_changed {
         // The request's ID comes before the keys of all its videos.
         tx.put(&UPDATES, &id, &Block(id.clone()));
     }
@@ -105,7 +135,9 @@ fn source_names(row: &RequestRow) -> Vec<String> {
 
 /// Adjusts a job that would start automatically to the state of its requests and approvals.
 pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<JobRow, StoreError> {
-    if !matches!(job.state, State::Queued | State::Waiting) {
+    // A verdict or filter may have been lifted while the download that it has stopped was still running.
+    let was_stopped = job.state == State::Refused && job.code.is_some_and(Code::is_exclusion);
+    if !matches!(job.state, State::Queued | State::Waiting) && !was_stopped {
         return Ok(job);
     }
     let mut status = None;
@@ -117,8 +149,10 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
             if let Some(row) =
                 row.filter(|_| !is_local(&job.url) && crate::group_mirrors::group_of_job(&job).is_none())
             {
-                status = stand_of(store, &Batch::default(), &row.requests)?;
-                hold = approvals.hold(&Batch::default(), &row)?;
+                (status, hold) = demand(store, approvals, &Batch::default(), None, &row)?;
+                if was_stopped {
+                    (job.state, job.code, job.reason) = (State::Queued, None, None);
+                }
             }
         }
         JobKey::Rendition { .. } | JobKey::Keep { .. } | JobKey::Look { .. } => {}
@@ -138,13 +172,36 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
     Ok(job)
 }
 
-/// Combined status of a video's requests: the most active one.
-fn stand_of(store: &Store, batch: &Batch, requests: &[Cid]) -> Result<Option<RequestStatus>, StoreError> {
-    let mut stands = Vec::new();
-    for request in requests {
-        stands.extend(find_after(store, batch, request)?.map(|(_, row)| row.stand));
+/// The status of the most active request that wants a video, and the reason why the video must not be downloaded. `changed` is a
+/// request whose row may not be written yet.
+pub fn demand(
+    store: &Store,
+    approvals: &Approvals,
+    batch: &Batch,
+    changed: Option<&RequestRow>,
+    video: &VideoRow,
+) -> Result<(Option<RequestStatus>, Option<ApprovalHold>), StoreError> {
+    let mut others = Vec::new();
+    for request in video.requests.iter().filter(|other| changed.is_none_or(|row| **other != row.id)) {
+        others.extend(find_after(store, batch, request)?.map(|(_, row)| row));
     }
-    Ok(stands.into_iter().min())
+    let (mut statuses, mut exclusion) = (Vec::new(), None);
+    for row in others.iter().chain(changed) {
+        match filters::of_request(store, batch, row, video)? {
+            Some(found) if row.stand != RequestStatus::Removed => _ = exclusion.get_or_insert(found),
+            _ => statuses.push(row.stand),
+        }
+    }
+    let status = statuses.into_iter().min();
+    Ok(match exclusion {
+        // Such a video is neither paused nor offered for approval.
+        Some(exclusion) if status.is_none_or(|status| status == RequestStatus::Removed) => (
+            Some(RequestStatus::Active),
+            Some(ApprovalHold { code: Code::Filtered, reason: exclusion.to_string() }),
+        ),
+        _ if is_local(&video.url) => (status, None),
+        _ => (status, approvals.hold(batch, video)?),
+    })
 }
 
 /// Pauses a job until its request is resumed.
@@ -169,11 +226,8 @@ pub fn update_video(
     id: &VideoId,
 ) -> Result<(), StoreError> {
     let Some(mut video) = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? else { return Ok(()) };
-    // The row of the given request may not be written yet.
-    let others = video.requests.iter().copied().filter(|other| row.is_none_or(|row| *other != row.id));
-    let others = stand_of(store, tx, &others.collect::<Vec<_>>())?;
-    let status = row.map(|row| row.stand).into_iter().chain(others).min().unwrap_or_default();
-    let hold = if is_local(&video.url) { None } else { approvals.hold(tx, &video)? };
+    let (status, hold) = demand(store, approvals, tx, row, &video)?;
+    let status = status.unwrap_or_default();
     let key = JobKey::Capture { video: id.clone() };
     let Some(job) = update_job(store, tx, &key, status, hold)? else { return Ok(()) };
     if status == RequestStatus::Removed && video.all_captures().next().is_none() {
@@ -197,10 +251,10 @@ fn update_job(
     hold: Option<ApprovalHold>,
 ) -> Result<Option<JobRow>, StoreError> {
     let job: Option<JobRow> = store.get_after(batch, &JOBS, key.text().as_bytes())?;
-    let refused = |job: &JobRow| job.code == Some(Code::Disapproved);
+    let refused = |job: &JobRow| job.code.is_some_and(Code::is_exclusion);
     let open = |job: &JobRow| (!job.state.ended() || refused(job)) && job.state != State::Running;
     let Some(mut job) = job.filter(open) else { return Ok(None) };
-    let held = matches!(job.code, Some(Code::Paused | Code::Approval | Code::Disapproved));
+    let held = refused(&job) || matches!(job.code, Some(Code::Paused | Code::Approval));
     match (status, hold) {
         (RequestStatus::Active, Some(hold))
             if job.code == Some(hold.code) && job.reason.as_ref() == Some(&hold.reason) =>

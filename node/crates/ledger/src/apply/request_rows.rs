@@ -3,6 +3,7 @@
 use horahora_protocol::{
     Cid, Timestamp,
     entry::Entry,
+    filter::{FilterChange, RequestFilter},
     request::{RequestChange, RequestStatus},
 };
 use horahora_storage::{
@@ -53,18 +54,51 @@ pub(crate) fn apply_change(
     let store = &catalogue.store;
     let stamp = Some((entry.at, entry.node));
     subscriptions::record_change(entry, change, tx);
-    // A withdrawn request has its row in the local group, but no entry there.
-    if entry.node == catalogue.me
-        && subscriptions::source_of(store, tx, &view.id, &change.request)?.is_none()
-        && let Some((key, mut row)) = find_after(store, tx, &change.request)?
-        && view.id == catalogue.groups.local()
-        && row.group == Some(view.id)
+    if let Some((key, mut row)) = withdrawn_row(catalogue, entry, &change.request, tx)?
         && row.changed < stamp
     {
         row.changed = stamp;
         return admission::change_request(store, &catalogue.approvals, &key, &mut row, change, tx);
     }
     update(catalogue, view, &change.request, tx)
+}
+
+/// Applies a member's change of filters.
+pub(crate) fn apply_filter(
+    catalogue: &Catalogue,
+    view: &View,
+    entry: &Entry,
+    filter: &RequestFilter,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    subscriptions::record_filter(entry, filter, tx);
+    let Some((key, before)) = withdrawn_row(catalogue, entry, &filter.request, tx)? else {
+        return update(catalogue, view, &filter.request, tx);
+    };
+    let mut row = before.clone();
+    match filter.change.clone() {
+        FilterChange::Set(filters) => (row.filters, row.has_filter_entry) = (filters, true),
+        FilterChange::Take(video) => _ = row.taken.insert(video),
+    }
+    requests::put(tx, &key, &row);
+    admission::change_filters(&catalogue.store, &catalogue.approvals, &before, &row, tx)
+}
+
+/// The row that an own entry changes, if its request is withdrawn. That row is in the local group, but the request has no entry
+/// there.
+fn withdrawn_row(
+    catalogue: &Catalogue,
+    entry: &Entry,
+    request: &Cid,
+    tx: &Transaction,
+) -> Result<Option<(Vec<u8>, RequestRow)>, StoreError> {
+    if entry.node != catalogue.me
+        || entry.group != catalogue.groups.local()
+        || subscriptions::source_of(&catalogue.store, tx, &entry.group, request)?.is_some()
+    {
+        return Ok(None);
+    }
+    Ok(find_after(&catalogue.store, tx, request)?.filter(|(_, row)| row.group == Some(entry.group)))
 }
 
 /// Updates the rows that depend on the group's charter and admins.
@@ -199,6 +233,11 @@ impl Rows<'_, '_> {
             options.follow = self.subscription.options.follow && row.options.is_some();
         }
         row.changed = *changed;
+        let filters = &self.subscription.filters;
+        if filters.is_some() || row.has_filter_entry {
+            (row.filters, row.has_filter_entry) = (filters.clone().unwrap_or_default(), filters.is_some());
+        }
+        row.taken.clone_from(&self.subscription.taken);
         let is_resumed = row.stand == RequestStatus::Removed && status != RequestStatus::Removed;
         if is_resumed {
             requests::note_missing_videos(&catalogue.store, &row.id, self.tx)?;
@@ -223,6 +262,7 @@ impl Rows<'_, '_> {
             requests::put(self.tx, key, row);
             catalogue.events.emit(Event::Request(row.id));
         }
+        admission::change_filters(&catalogue.store, &catalogue.approvals, &before, row, self.tx)?;
         if is_resumed && row.next_at == Timestamp::default() {
             // The removal has deleted the job of the first listing.
             requests::list_job(row).put(self.tx);

@@ -2,8 +2,10 @@
 
 use horahora_protocol::{
     entry::Body,
+    filter::RequestFilter,
     group_mirror::{GroupMirror, MirrorChange, TakeBack},
     message::EntryBlocks,
+    request::RequestChange,
 };
 use horahora_storage::db::StoreError;
 
@@ -27,7 +29,12 @@ use crate::{
 pub(super) fn overwrites(body: &Body) -> bool {
     !matches!(
         body,
-        Body::Request(_) | Body::RequestChange(_) | Body::Listing(_) | Body::Capture(_) | Body::Rendition(_)
+        Body::Request(_)
+            | Body::RequestChange(_)
+            | Body::RequestFilter(_)
+            | Body::Listing(_)
+            | Body::Capture(_)
+            | Body::Rendition(_)
     )
 }
 
@@ -41,9 +48,10 @@ pub(super) fn undo(
     let StoredEntry { id, entry, body } = stored;
     match body {
         Body::Request(_) => request_rows::remove(catalogue, view, id, tx)?,
-        Body::RequestChange(change) => {
-            subscriptions::forget_change(entry, change, tx);
-            request_rows::update(catalogue, view, &change.request, tx)?;
+        Body::RequestChange(RequestChange { request, .. })
+        | Body::RequestFilter(RequestFilter { request, .. }) => {
+            subscriptions::forget_change(entry, request, tx);
+            request_rows::update(catalogue, view, request, tx)?;
         }
         Body::Listing(listing) => listings::undo(catalogue, entry, listing, tx)?,
         Body::ListCount(count) => list_counts::undo(entry, count, tx),

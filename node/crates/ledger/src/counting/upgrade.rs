@@ -139,6 +139,10 @@ fn prepare(
             subscriptions::record_change(entry, change, tx);
             Ok(())
         }
+        (Body::RequestFilter(filter), Some(_)) => {
+            subscriptions::record_filter(entry, filter, tx);
+            Ok(())
+        }
         (Body::Listing(listing), Some(_)) => {
             listings::record(entry, listing, tx);
             Ok(())

@@ -1,7 +1,9 @@
 //! Chooses the time of a new entry. Among entries about one subject the latest counts, by the signed times alone, so that all
 //! nodes agree. An entry must therefore be later than those that it replaces, even if their writers' clocks were ahead.
 
-use horahora_protocol::{Timestamp, entry::Body, group::GroupId};
+use horahora_protocol::{
+    Timestamp, entry::Body, filter::RequestFilter, group::GroupId, request::RequestChange,
+};
 use horahora_storage::db::{Batch, StoreError};
 use horahora_system::clock;
 
@@ -31,8 +33,9 @@ fn latest_replaced(
     let store = &catalogue.store;
     let source = match body {
         Body::Request(request) => subscriptions::source_of_link(&request.url),
-        Body::RequestChange(change) => {
-            subscriptions::source_of(store, &Batch::default(), group, &change.request)?
+        Body::RequestChange(RequestChange { request, .. })
+        | Body::RequestFilter(RequestFilter { request, .. }) => {
+            subscriptions::source_of(store, &Batch::default(), group, request)?
         }
         Body::Capture(body) => return publications::latest_time(catalogue, &body.capture),
         Body::Verdict(_) | Body::Block(_) => return catalogue.approvals.latest_time(group, body),

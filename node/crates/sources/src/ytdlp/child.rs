@@ -89,6 +89,9 @@ pub(super) enum Event {
     Anthology(Anthology),
     Names {
         names: Vec<(String, String)>,
+        /// Data from the site, in the fields of info.json.
+        #[serde(default)]
+        about: Value,
     },
     Progress(Progress),
     Done {

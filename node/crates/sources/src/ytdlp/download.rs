@@ -8,17 +8,17 @@ use std::{
 };
 
 use horahora_media::chain::chain;
-use horahora_protocol::VideoId;
 use horahora_storage::tables::{Code, Failure};
 use horahora_system::tools::Toolset;
 
 use super::{
-    SINCE_FILTER, SiteAccess,
+    SINCE_FILTER, SiteAccess, by_address,
     child::{Child, Event, Order, PartEvent, Progress},
+    listed_item::described,
     parts::{PartOptions, ReportedPart, fail_pending, limits_danmaku},
     video_ids, video_of_list,
 };
-use crate::{DownloadOutcome, Downloaded, Fetched, Quality, pace::RequestKind};
+use crate::{DownloadOutcome, Downloaded, Fetched, Item, Quality, pace::RequestKind};
 
 /// Maximum number of videos behind a link that was listed as a single one. Bilibili allows about 200 parts.
 const MAX_VIDEOS: usize = 2_000;
@@ -36,12 +36,12 @@ pub(crate) struct Download<'a> {
 }
 
 impl Download<'_> {
-    /// Runs yt-dlp. `known` receives the video's ids, and `report` the progress. Both can stop the download of the media.
+    /// Runs yt-dlp. `known` receives the video's details, with all its ids in `earlier`, and `report` the progress. Both can stop the download of the media.
     pub(crate) async fn run(
         &self,
         tools: &Toolset,
         access: &SiteAccess<'_>,
-        known: &(impl Fn(&[VideoId]) -> Result<(), Failure> + Sync),
+        known: &(impl Fn(&Item) -> Result<(), Failure> + Sync),
         report: &(impl Fn(Downloaded) -> Result<(), Failure> + Sync),
     ) -> Result<DownloadOutcome, Failure> {
         let Self { url, dir, .. } = *self;
@@ -59,8 +59,10 @@ impl Download<'_> {
                     access.ingest.pace.ask(&access.options, &url).await?;
                     child.allow_request().await?;
                 }
-                Event::Names { names } => {
-                    known(&video_ids(&names, url))?;
+                Event::Names { names, about } => {
+                    let names = video_ids(&names, url);
+                    let id = names.first().cloned().unwrap_or_else(|| by_address(url));
+                    known(&described(id, names, url.to_owned(), &about))?;
                     child.allow_request().await?;
                 }
                 Event::Anthology(anthology) => match self.parts.choose(&anthology) {

@@ -129,6 +129,7 @@ fn meaning(code: Code) -> &'static str {
         | Code::Withdrawn
         | Code::Paused
         | Code::Approval
+        | Code::Filtered
         | Code::Disapproved => "yt-dlp could not process this link.",
     }
 }

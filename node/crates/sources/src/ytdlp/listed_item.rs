@@ -1,6 +1,9 @@
 //! Reads a video of a list from the driver's event.
 
-use horahora_protocol::manifest::{Creator, Meta};
+use horahora_protocol::{
+    VideoId,
+    manifest::{Creator, Meta},
+};
 use horahora_system::tracking;
 use serde::Deserialize;
 use serde_json::Value;
@@ -56,20 +59,25 @@ impl ListedItem {
         let earlier = earlier.collect();
         // A link from which the id is made has to stay as it is.
         let url = if id.site() == "generic" { url } else { tracking::remove(&url).into_owned() };
-        let Meta { creator, tags, published_at, duration_ms, .. } = read(&about);
-        // Some lists contain only the creator's id.
-        let nameless = |id: String| Creator { name: String::new(), id: Some(id), url: None };
-        Some(Item {
-            creator: creator.or_else(|| creator_id(&about).map(nameless)),
-            title: text(&about["title"]),
-            published: published_at,
-            duration_s: (duration_ms > 0).then(|| duration_ms as f64 / 1000.0),
-            id,
-            earlier,
-            url,
-            tags,
-            is_restricted: availability::is_restricted(&about),
-        })
+        Some(described(id, earlier, url, &about))
+    }
+}
+
+/// A video with the details in `about`, which has the fields of info.json.
+pub(super) fn described(id: VideoId, earlier: Vec<VideoId>, url: String, about: &Value) -> Item {
+    let Meta { creator, tags, published_at, duration_ms, .. } = read(about);
+    // Some lists contain only the creator's id.
+    let nameless = |id: String| Creator { name: String::new(), id: Some(id), url: None };
+    Item {
+        creator: creator.or_else(|| creator_id(about).map(nameless)),
+        title: text(&about["title"]),
+        published: published_at,
+        duration_s: (duration_ms > 0).then(|| duration_ms as f64 / 1000.0),
+        id,
+        earlier,
+        url,
+        tags,
+        is_restricted: availability::is_restricted(about),
     }
 }
 

@@ -65,6 +65,8 @@ pub enum Code {
     Approval,
     /// A member of the group rejected the video.
     Disapproved,
+    /// The filters of its requests leave the video out.
+    Filtered,
     /// The video is outside the limits of its request, such as size or age.
     Unwanted,
     /// The size is unknown, and the download reached half of the free disk space.
@@ -78,6 +80,18 @@ impl Code {
     #[must_use]
     pub fn is_withheld(self) -> bool {
         matches!(self, Self::Gone | Self::Legal | Self::Login | Self::Geo | Self::Forbidden)
+    }
+
+    /// Whether the video is not archived on purpose.
+    #[must_use]
+    pub fn is_left_out(self) -> bool {
+        self.is_exclusion() || matches!(self, Self::Unwanted | Self::Duplicate | Self::Parts)
+    }
+
+    /// Whether a verdict or a filter excludes the video. Every member computes that itself, and it can be lifted.
+    #[must_use]
+    pub fn is_exclusion(self) -> bool {
+        matches!(self, Self::Disapproved | Self::Filtered)
     }
 
     /// The name in entries and in the API, for example `rate_limited`.
@@ -198,8 +212,8 @@ impl Failure {
             Code::Forbidden | Code::Refused => retry(5 * MINUTE, 3, State::NeedsOperator),
             // A connection may be down for days.
             Code::Transient => retry(15 * SECOND, 30, State::Failed),
+            Code::Disapproved | Code::Filtered => Reaction::Stop(State::Refused),
             // These codes describe a state; no attempt fails with them.
-            Code::Disapproved => Reaction::Stop(State::Refused),
             Code::Paused | Code::Approval => Reaction::Stop(State::Waiting),
             // A node with a copy may return after months.
             Code::NoHolder => retry(30 * SECOND, u32::MAX, State::Failed),

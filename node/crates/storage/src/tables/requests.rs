@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId,
+    filter::Filters,
     group::GroupId,
     request::{Options, RequestStatus},
 };
@@ -39,6 +40,15 @@ pub struct RequestRow {
     /// Options of the request. `None` means the defaults.
     #[serde(default)]
     pub options: Option<Options>,
+    /// The filters that leave out videos.
+    #[serde(default, skip_serializing_if = "Filters::is_empty")]
+    pub filters: Filters,
+    /// Whether the filters come from an entry. This node's new request has them before they are published.
+    #[serde(default)]
+    pub has_filter_entry: bool,
+    /// The videos that are exempt from the filters.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub taken: BTreeSet<VideoId>,
     /// Whether the request is active, paused or removed.
     #[serde(default)]
     pub stand: RequestStatus,
@@ -90,6 +100,9 @@ impl RequestRow {
             subscribers: BTreeSet::new(),
             count: 0,
             options: Some(options),
+            filters: Filters::default(),
+            has_filter_entry: false,
+            taken: BTreeSet::new(),
             stand: RequestStatus::Active,
             changed: None,
             list: false,

@@ -181,7 +181,8 @@ impl Correction<'_> {
     fn jobs(&self) -> Result<(), StoreError> {
         self.rows(&JOBS, |job| {
             // These jobs wait for a user, not for a time.
-            let is_held = matches!(job.code, Some(Code::Paused | Code::Approval | Code::Disapproved));
+            let is_held =
+                matches!(job.code, Some(Code::Paused | Code::Approval | Code::Disapproved | Code::Filtered));
             let waited = !is_held && self.correct(&mut job.not_before, JOB_MS);
             self.correct(&mut job.updated, 0) | waited
         })

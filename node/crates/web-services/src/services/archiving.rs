@@ -6,13 +6,18 @@ use horahora_accounts::{Rank, UserRequests};
 use horahora_archive::{
     audience::RequestGroup,
     jobs::Jobs,
-    requests::{Filter, Queue, RequestView, Requests},
+    requests::{Filter, Queue, RequestError, RequestView, Requests},
     wanted::WantedList,
 };
 use horahora_ledger::apply::requests::{find, is_local, videos_of};
-use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, approval::Step, group::GroupId, request::Options};
-use horahora_sources::{COOKIES_BYTES, of_link, sites::pasted_links};
-use horahora_system::{clock, read_text, secrets, settings::written, source_url::SourceError};
+use horahora_protocol::{
+    Cid, NodeId, Timestamp, VideoId, approval::Step, filter::FilteredOptions, group::GroupId,
+};
+use horahora_sources::{COOKIES_BYTES, of_link, sites::pasted_links, standard_link};
+use horahora_storage::db::StoreError;
+use horahora_system::{
+    clock, read_text, secrets, settings::written, source_url::SourceError, tasks::spawn_blocking,
+};
 use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
 use horahora_web::tr;
 use serde_json::Value;
@@ -20,7 +25,10 @@ use url::Url;
 
 use crate::{
     error::ApiError,
-    services::totals::{Counter, Download, Totals},
+    services::{
+        filters,
+        totals::{Counter, Download, Totals},
+    },
     state::NodeParts,
 };
 
@@ -134,6 +142,38 @@ impl Archiving {
         Ok((self.visibility.admit_all(viewer, rows)?, next))
     }
 
+    /// The same for the videos that the request's filters leave out. A long list may have to be read to its end.
+    pub async fn left_out(
+        &self,
+        viewer: Viewer,
+        request: Cid,
+        after: Option<Vec<u8>>,
+        limit: usize,
+    ) -> Result<(Vec<VisibleVideo>, Option<Vec<u8>>), ApiError> {
+        let requests = self.requests.clone();
+        let found = spawn_blocking(move || requests.left_out(&request, after.as_deref(), limit));
+        let (rows, next) = found.await.map_err(|error| StoreError::from(std::io::Error::other(error)))??;
+        Ok((self.visibility.admit_all(viewer, rows)?, next))
+    }
+
+    /// Downloads videos that the filters of a request leave out. Videos that the viewer may not see count as not listed.
+    pub async fn take(&self, viewer: Viewer, request: &Cid, videos: &[String]) -> Result<(), ApiError> {
+        let mut ids = Vec::new();
+        for text in videos {
+            let id = text.parse().ok().or_else(|| of_link(&standard_link(text))).ok_or_else(|| {
+                ApiError::bad(
+                    "not-listed",
+                    format!("“{text}” is not the ID of a video, such as niconico:sm9."),
+                )
+            })?;
+            if self.visibility.conceals(viewer, &id) {
+                return Err(RequestError::NotListed(id).into());
+            }
+            ids.push(id);
+        }
+        Ok(self.requests.take(request, &ids).await?)
+    }
+
     /// The videos of a group that wait for approval, as far as the viewer may see them.
     pub fn waiting(
         &self,
@@ -178,7 +218,7 @@ impl Archiving {
         &self,
         text: &str,
         group: RequestGroup,
-        change_options: impl Fn(Options) -> Result<Options, ApiError>,
+        change_options: impl Fn(FilteredOptions) -> Result<FilteredOptions, ApiError>,
     ) -> Result<Cid, ApiError> {
         self.request_each(text, |_| group, change_options).await
     }
@@ -188,7 +228,7 @@ impl Archiving {
         &self,
         text: &str,
         group_of: impl Fn(&str) -> RequestGroup,
-        change_options: impl Fn(Options) -> Result<Options, ApiError>,
+        change_options: impl Fn(FilteredOptions) -> Result<FilteredOptions, ApiError>,
     ) -> Result<Cid, ApiError> {
         let links = pasted_links(text)?;
         let (mut requested, mut refused) = (Vec::new(), None);
@@ -260,7 +300,7 @@ pub fn request_id(id: &str) -> Result<Cid, ApiError> {
 }
 
 /// Applies the options of a request body to existing ones.
-pub fn apply_options(wanted: &Value, mut options: Options) -> Result<Options, ApiError> {
+pub fn apply_options(wanted: &Value, mut all: FilteredOptions) -> Result<FilteredOptions, ApiError> {
     let bad =
         |key: &str, form: &str| ApiError::bad("bad-option", format!("The option `{key}` must be {form}."));
     // People type `1080p` and `2 GB` into the fields of the web interface.
@@ -281,7 +321,12 @@ pub fn apply_options(wanted: &Value, mut options: Options) -> Result<Options, Ap
     let switch = |key: &str, value: &Value| value.as_bool().ok_or_else(|| bad(key, "true or false"));
     let fields =
         wanted.as_object().ok_or_else(|| ApiError::bad("bad-option", "`options` must be an object."))?;
+    let length = |key: &str, value: &Value| {
+        let seconds = filters::length_s(value).ok_or_else(|| bad(key, "a length such as 90, 1:30 or 10m"));
+        seconds.map(|seconds| Some(seconds).filter(|seconds| *seconds > 0))
+    };
     for (key, value) in fields {
+        let options = &mut all.options;
         match key.as_str() {
             "follow" => options.follow = switch(key, value)?,
             "comments" => options.comments = switch(key, value)?,
@@ -307,16 +352,26 @@ pub fn apply_options(wanted: &Value, mut options: Options) -> Result<Options, Ap
                 if content.is_none() && !value.is_null() {
                     return Err(bad(key, "text or null"));
                 }
-                options.title = content.filter(|content| !content.is_empty()).map(str::to_owned);
+                all.set_title(content.unwrap_or_default());
+            }
+            "min_length_s" => all.filters.min_length_s = length(key, value)?,
+            "max_length_s" => all.filters.max_length_s = length(key, value)?,
+            "without_tags" => {
+                all.filters.without_tags = filters::tags(value).ok_or_else(|| bad(key, "a list of tags"))?;
             }
             _ => return Err(ApiError::bad("bad-option", format!("There is no option `{key}`."))),
         }
     }
-    Ok(options)
+    if all.filters.min_length_s.zip(all.filters.max_length_s).is_some_and(|(min, max)| min > max) {
+        let text = || tr("filter-lengths-crossed");
+        return Err(ApiError::bad("bad-option", text()).with_text(text()));
+    }
+    Ok(all)
 }
 
 #[cfg(test)]
 mod tests {
+    use horahora_protocol::request::Options;
     use serde_json::json;
 
     use super::*;
@@ -349,11 +404,12 @@ mod tests {
     fn missing_options_keep_their_value() {
         let known = Options { newest: Some(5), comments: false, ..Options::default() };
         let wanted = json!({ "max_height": 480, "title": "  ", "since": "1970-01-02", "newest": null });
-        let read = apply_options(&wanted, known).unwrap();
+        let known = FilteredOptions { options: known, ..FilteredOptions::default() };
+        let read = apply_options(&wanted, known).unwrap().options;
         assert_eq!((read.max_height, read.title, read.newest), (Some(480), None, None));
         assert_eq!((read.since, read.comments), (Some(Timestamp(86_400_000)), false));
         for wrong in [json!({ "newest": -1 }), json!({ "quality": 1 }), json!([]), json!({ "since": "x" })] {
-            assert_eq!(apply_options(&wrong, Options::default()).unwrap_err().code, "bad-option");
+            assert_eq!(apply_options(&wrong, FilteredOptions::default()).unwrap_err().code, "bad-option");
         }
     }
 }

@@ -6,9 +6,13 @@ use axum::http::StatusCode;
 use horahora_accounts::Rank;
 use horahora_archive::audience::RequestGroup;
 use horahora_archive::requests::Requests;
-use horahora_ledger::apply::requests::{default_options, options_of};
+use horahora_ledger::{
+    apply::requests::{default_options, options_of},
+    filters::filtered_options,
+};
 use horahora_protocol::{
     Cid,
+    filter::FilteredOptions,
     group::GroupId,
     request::{Options, RequestStatus},
 };
@@ -17,12 +21,13 @@ use horahora_storage::tables::{RequestRow, VideoRow};
 use horahora_system::{boxed, clock, secrets::has_secret, source_url::SourceError};
 use horahora_user_actions::services::visibility::VisibilityRules;
 use horahora_web::tr;
+use serde_json::Value;
 
 use crate::{
     error::ApiError,
     queries::search::SearchQuery,
     services::{
-        archiving::Archiving,
+        archiving::{Archiving, apply_options},
         creators::Creators,
         subscriptions::{Subscriber, Subscription, Subscriptions},
     },
@@ -86,7 +91,7 @@ impl Following {
     }
 
     /// Archives the new videos of a channel, playlist or tag from now on, and the existing ones if they are wanted.
-    /// Returns the request.
+    /// `options` are those of the API, such as filters. Returns the request.
     #[boxed]
     pub async fn follow_link(
         &self,
@@ -94,8 +99,13 @@ impl Following {
         text: &str,
         group: RequestGroup,
         existing: bool,
+        options: Option<&Value>,
     ) -> Result<Cid, ApiError> {
         may_archive(subscriber)?;
+        let with_options = |known| match options {
+            Some(wanted) => apply_options(wanted, known),
+            None => Ok(known),
+        };
         let links = pasted_links(text)?;
         let link = links.first().ok_or(SourceError::NotAUrl)?;
         let standard = standard_link(link);
@@ -108,10 +118,11 @@ impl Following {
         // The request for a secret link is in no group, so it is reused for any, and gets the audience of this action.
         let is_reused = has_secret(&standard) && !known.is_empty();
         if let Some(request) = known.into_iter().find(in_group).filter(|_| !is_reused) {
+            let wanted = with_options(followed(filtered_options(&request), existing))?;
             if let RequestGroup::Named(group) = group {
                 self.requests.name_group(&request, group).await?;
             }
-            self.resume(&request, existing).await?;
+            self.resume(&request, wanted, existing).await?;
             return Ok(request.id);
         }
         // A date cannot tell which entries of a playlist are new, because people also add old videos.
@@ -120,9 +131,9 @@ impl Following {
             return Err(ApiError::bad("unsupported-source", text()).with_text(text()));
         }
         let since = (!existing).then(clock::now);
-        let change_options = |known: Options| -> Result<Options, ApiError> {
-            Ok(if known == default_options() && !is_reused {
-                Options { since, ..known }
+        let change_options = |known: FilteredOptions| {
+            with_options(if known.options == default_options() && !is_reused {
+                FilteredOptions { options: Options { since, ..known.options }, ..known }
             } else {
                 followed(known, existing)
             })
@@ -151,14 +162,14 @@ impl Following {
         };
         let Some(request) = request else {
             return self
-                .follow_link(subscriber, &link, RequestGroup::Default(group), existing)
+                .follow_link(subscriber, &link, RequestGroup::Default(group), existing, None)
                 .await
                 .map(drop);
         };
         if let Some(user) = subscriber.user.filter(|_| subscription.request().is_none()) {
             self.auth.accounts.user_requests.add_requests(&user, &[request.id])?;
         }
-        self.resume(&request, existing).await
+        self.resume(&request, followed(filtered_options(&request), existing), existing).await
     }
 
     /// The request that [`Following::archive`] would make or continue. Its audience is no wider than that of `video`, or else of
@@ -233,10 +244,14 @@ impl Following {
         Ok(())
     }
 
-    async fn resume(&self, request: &RequestRow, existing: bool) -> Result<(), ApiError> {
-        let options = followed(options_of(request), existing);
-        if request.stand != RequestStatus::Active || options != options_of(request) {
-            self.requests.change(&request.id, Some(RequestStatus::Active), Some(options)).await?;
+    async fn resume(
+        &self,
+        request: &RequestRow,
+        wanted: FilteredOptions,
+        existing: bool,
+    ) -> Result<(), ApiError> {
+        if request.stand != RequestStatus::Active || wanted != filtered_options(request) {
+            self.requests.edit(&request.id, Some(RequestStatus::Active), wanted).await?;
         }
         self.requests.want_too(&request.id).await?;
         if existing {
@@ -247,12 +262,12 @@ impl Following {
 }
 
 /// The options of a known request once it is followed.
-fn followed(known: Options, existing: bool) -> Options {
+fn followed(mut known: FilteredOptions, existing: bool) -> FilteredOptions {
+    known.options.follow = true;
     if existing {
-        Options { follow: true, since: None, newest: None, ..known }
-    } else {
-        Options { follow: true, ..known }
+        (known.options.since, known.options.newest) = (None, None);
     }
+    known
 }
 
 fn may_archive(subscriber: Subscriber) -> Result<(), ApiError> {

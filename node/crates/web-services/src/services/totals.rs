@@ -71,8 +71,7 @@ pub enum Stage {
 
 impl Stage {
     pub fn of(state: State, code: Option<Code>) -> Self {
-        let is_skipped =
-            matches!(code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate | Code::Parts));
+        let is_skipped = code.is_some_and(Code::is_left_out);
         let is_retrying = matches!(
             code,
             Some(

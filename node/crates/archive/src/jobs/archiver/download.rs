@@ -6,13 +6,15 @@ use std::{path::Path, sync::Arc};
 use horahora_files::library::InPlaceFolder;
 use horahora_ledger::{apply, events::Step};
 use horahora_protocol::VideoId;
-use horahora_sources::{DownloadOutcome, Downloaded, Fetched, Quality, web_archives};
+use horahora_sources::{DownloadOutcome, Downloaded, Fetched, Item, Quality, used_account, web_archives};
 use horahora_storage::tables::{Code, Failure, JobRow};
+use parking_lot::Mutex;
 
 use crate::jobs::{
     Deps,
     anthologies::Anthologies,
     creator_profiles::CreatorProfiles,
+    details_check::DetailsCheck,
     disk_space::check_space,
     download_room::DownloadRoom,
     listed::ListedVideos,
@@ -38,6 +40,7 @@ pub(in crate::jobs) struct Downloader {
     anthologies: Arc<Anthologies>,
     room: Arc<DownloadRoom>,
     creator_profiles: CreatorProfiles,
+    details_check: DetailsCheck,
 }
 
 impl Downloader {
@@ -53,6 +56,7 @@ impl Downloader {
         Self {
             deps: deps.clone(),
             local_files,
+            details_check: DetailsCheck::new(deps, &listed),
             listed,
             anthologies: anthologies.clone(),
             room: room.clone(),
@@ -82,10 +86,22 @@ impl Downloader {
             self.report(&text, quality, at)?;
             total.map_or(Ok(()), |total| self.room.check_size(job, video, total))
         };
-        let known = |names: &[VideoId]| self.refuse_known(video, names);
+        let excluded = Mutex::new(None);
+        let known = |item: &Item| {
+            self.refuse_known(video, &item.earlier)?;
+            let item = Item { is_restricted: item.is_restricted || used_account(dir), ..item.clone() };
+            let judged = self.details_check.judge(job, &item);
+            *excluded.lock() =
+                judged.as_ref().is_err_and(|failure| failure.code.is_exclusion()).then_some(item);
+            judged
+        };
         let choice = self.anthologies.choice(video).await?;
         let ingest = ingest_for_video(&self.deps, video)?;
-        let fetched = match ingest.fetch(&job.url, dir, quality, choice.clone(), known, report).await? {
+        let outcome = ingest.fetch(&job.url, dir, quality, choice.clone(), known, report).await;
+        if let Some(item) = excluded.into_inner() {
+            self.details_check.announce(job, &item).await?;
+        }
+        let fetched = match outcome? {
             DownloadOutcome::Files(fetched) => *fetched,
             DownloadOutcome::Parts(parts) => {
                 return Err(match choice.listed() {

@@ -10,6 +10,7 @@ use horahora_ledger::{
 use horahora_media::ladder::Plan;
 use horahora_net::fetch::Source;
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, group::GroupId, manifest::Manifest};
+use horahora_sources::Item;
 use horahora_storage::{
     db::Batch,
     tables::{CAPTURES, Code, ENCODE, Failure, JobRow, VideoRow},
@@ -21,6 +22,7 @@ use crate::{
         Deps,
         availability::Availability,
         copier::{Copier, Transfer},
+        details_check::DetailsCheck,
         fetch_blobs::failure,
         group_mirror::{announce_copy, needed_by},
         local_io,
@@ -56,12 +58,14 @@ pub(super) struct PeerCopier {
     copier: Arc<Copier>,
     publisher: Arc<Publisher>,
     lookup: Arc<CopyLookup>,
+    details_check: DetailsCheck,
 }
 
 impl PeerCopier {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, availability, copier, publisher, lookup, .. } = shared.clone();
-        Self { deps: deps.clone(), folders, availability, copier, publisher, lookup }
+        let details_check = DetailsCheck::new(deps, &shared.listed);
+        Self { deps: deps.clone(), folders, availability, copier, publisher, lookup, details_check }
     }
 
     /// Whether the video is only for this node's own group, and other nodes have it. It can be watched and kept from there.
@@ -197,7 +201,11 @@ impl PeerCopier {
         }
         match self.copy_from_peer(video, job, node, manifest, trust).await {
             Ok(()) => Ok(true),
-            Err(failure) if matches!(failure.code, Code::LocalIo | Code::DiskFull) => Err(failure),
+            Err(failure)
+                if matches!(failure.code, Code::LocalIo | Code::DiskFull) || failure.code.is_exclusion() =>
+            {
+                Err(failure)
+            }
             Err(failure) => {
                 tracing::info!(%video, %node, "could not fetch the copy of another node: {}", failure.reason);
                 Ok(false)
@@ -253,6 +261,14 @@ impl PeerCopier {
         if trust == Trust::VerifiedOnly && is_unverified(&theirs) {
             return Err(no_copy());
         }
+        // This copy replaces a download from the site, so its details count as those of the site.
+        if trust == Trust::VerifiedOnly {
+            let details = details_of(&theirs);
+            if let Err(failure) = self.details_check.judge(job, &details) {
+                self.details_check.announce(job, &details).await?;
+                return Err(failure);
+            }
+        }
         let (capture, start) = capture_id(self.deps.me(), job);
         let (_, journal) = self.folders.open(&capture)?;
         // Some of the blobs may already be here for another video that is being deleted. The journal protects them.
@@ -287,6 +303,20 @@ impl PeerCopier {
 
 pub(super) fn no_copy() -> Failure {
     Failure::new(Code::NoHolder, "No reachable node has a usable copy of this video.")
+}
+
+fn details_of(Manifest { video, source_url, meta, .. }: &Manifest) -> Item {
+    Item {
+        id: video.clone(),
+        earlier: Vec::new(),
+        url: source_url.clone(),
+        title: Some(meta.title.clone()).filter(|title| !title.is_empty()),
+        published: meta.published_at,
+        duration_s: (meta.duration_ms > 0).then(|| meta.duration_ms as f64 / 1000.0),
+        creator: meta.creator.clone(),
+        tags: meta.tags.clone(),
+        is_restricted: false,
+    }
 }
 
 fn trust_of(copy: &FoundCopy) -> Trust {

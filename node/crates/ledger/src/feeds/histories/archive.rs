@@ -73,7 +73,8 @@ impl Archive {
             }
         }
         for one in subscriptions::of_group(catalogue, group).unwrap() {
-            archive.add(format!("subscription {}", one.url), (one.status, one.options));
+            let taken = Vec::from_iter(one.taken.iter().filter(|video| is_open(video)));
+            archive.add(format!("subscription {}", one.url), (one.status, one.options, one.filters, taken));
         }
         archive.add("mirrors".to_owned(), group_mirrors::active(catalogue, group).unwrap());
         archive.add("viewers".to_owned(), group_viewers::of(&catalogue.store, group).unwrap().group);
@@ -145,7 +146,7 @@ impl Archive {
             let is_double = self.0.contains_key(&name);
             let count = crate::list_counts::of(store, &world.group, &row.id).unwrap();
             self.add(format!("count of {}", row.url), count);
-            self.add(name, (row.stand, requests::options_of(&row), requesters, is_double));
+            self.add(name, (row.stand, requests::options_of(&row), &row.filters, requesters, is_double));
             for (_, id) in requests::videos_of(store, &row.id, None, usize::MAX).unwrap() {
                 let video = catalogue.video(&id).unwrap();
                 let Some(video) = video.filter(|video| is_open(&id) && video.requests.contains(&row.id))

@@ -8,6 +8,7 @@ use horahora_protocol::{
     community::{Act, PostContent, Removal, UserPost, Views, Vote},
     entry::{Body, Capture, Listed, Listing, Origin, Request},
     feed::{Feed, FeedId},
+    filter::{FilterChange, Filters, RequestFilter},
     group::Role,
     group_mirror::{MirrorChange, Start},
     message::EntryBlocks,
@@ -81,6 +82,8 @@ pub(super) enum Membership {
 pub(super) enum Write {
     Request { source: u8, follow: bool },
     Change { pick: usize, status: RequestStatus, comments: bool },
+    Filter { pick: usize, videos: u8 },
+    Take { pick: usize, video: u8 },
     Listing { pick: usize, videos: u8 },
     Capture(u8),
     Withdraw { video: u8, is_recall: bool },
@@ -146,6 +149,8 @@ fn any_write() -> impl Strategy<Value = Write> {
     prop_oneof![
         4 => (0..2_u8, any::<bool>()).prop_map(|(source, follow)| Write::Request { source, follow }),
         4 => (pick(), status, any::<bool>()).prop_map(|(pick, status, comments)| Write::Change { pick, status, comments }),
+        3 => (pick(), 0..1_u8 << VIDEOS).prop_map(|(pick, videos)| Write::Filter { pick, videos }),
+        1 => (pick(), video()).prop_map(|(pick, video)| Write::Take { pick, video }),
         3 => (pick(), videos()).prop_map(|(pick, videos)| Write::Listing { pick, videos }),
         6 => video().prop_map(Write::Capture),
         3 => (video(), any::<bool>()).prop_map(|(video, is_recall)| Write::Withdraw { video, is_recall }),
@@ -314,6 +319,11 @@ impl Writers {
         }
     }
 
+    fn filter(&self, pick: usize, change: FilterChange) -> Option<Body> {
+        picked(&self.requests, pick)
+            .map(|(_, request)| Body::RequestFilter(RequestFilter { v: 1, request, change }))
+    }
+
     fn bodies(&mut self, world: &World, node: usize, write: &Write) -> Vec<Body> {
         let set = |bits: u8| {
             (0..VIDEOS).filter(move |video| bits >> video & 1 == 1).map(|video| world.video(video))
@@ -334,19 +344,18 @@ impl Writers {
                     options: Options { comments, ..Options::default() },
                 })
             }),
+            Write::Filter { pick, videos } => {
+                let without_words = set(videos).map(|video| listed_title(&video)).collect();
+                self.filter(pick, FilterChange::Set(Filters { without_words, ..Filters::default() }))
+            }
+            Write::Take { pick, video } => self.filter(pick, FilterChange::Take(world.video(video))),
             Write::Listing { pick, videos } => picked(&self.requests, pick).map(|(_, request)| {
-                let item = |video: VideoId| Listed {
-                    url: world.link(video.as_str()),
-                    video,
-                    title: None,
-                    about: None,
-                };
                 Body::Listing(Listing {
                     v: 1,
                     request,
                     n: 0,
                     title: None,
-                    items: set(videos).map(item).collect(),
+                    items: set(videos).map(|video| listed(world, video)).collect(),
                     last: true,
                 })
             }),
@@ -511,6 +520,14 @@ impl Writers {
 
 fn capture_id(node: usize, video: &VideoId) -> Cid {
     Cid::of(Codec::DagCbor, format!("{node} {video}").as_bytes())
+}
+
+fn listed(world: &World, video: VideoId) -> Listed {
+    Listed { url: world.link(video.as_str()), title: Some(listed_title(&video)), video, about: None }
+}
+
+fn listed_title(video: &VideoId) -> String {
+    format!("[{video}]")
 }
 
 fn picked<T: Clone>(items: &[T], pick: usize) -> Option<T> {

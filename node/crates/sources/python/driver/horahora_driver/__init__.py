@@ -25,7 +25,7 @@ Lines:
 {"t": "item", site, id, url, names, about} a video in the list; `about` has fields of info.json
 {"t": "unusable", title, reason}           an entry that cannot be archived
 {"t": "anthology", bvid, parts, linked}    the parts of a video on Bilibili. `fetch` waits for the line "CID ID" of the one to take
-{"t": "names", names}
+{"t": "names", names, about}               the details of the video, before its media
 {"t": "progress", file, bytes, total, files, part, parts}
 {"t": "done", media, info, missing}        `media` has a list of files for each section of the video, in order.
                                            `missing` has {part, language, kind, details}; parts without `kind` follow
@@ -38,7 +38,7 @@ Lines:
 
 `names` is [[site, id], ...]: the current and earlier names of the video in yt-dlp. File names are relative to FOLDER. Before each
 request to a site, the driver sends "ask" and waits for a line on standard input. It also waits after "names", because the
-node may have the video already. Media files need no permission. The exit status does
+node may have the video already, or not want it. Media files need no permission. The exit status does
 not show success: only "done" (fetch) or at least one "item" (list) does. If `fetch` finds several videos, it reports them as items
 and fails with "parts". The environment variable HORAHORA_YTDLP is the folder of another yt-dlp than Python's own. With
 HORAHORA_INSIDE, sites can lead to this computer and its network.

@@ -11,7 +11,7 @@ from .client import Paced, Several
 from .events import say, wait_for_node
 from .failures import fail
 from .hooks import add_missed_hooks
-from .lists import names_of, tell_item, videos
+from .lists import about, names_of, tell_item, videos
 from .metadata import clean_metadata
 from .originals import MAX_OTHER_AUDIO, other_audio
 from .parts import files_of, parts_of, whole_of
@@ -35,7 +35,7 @@ def fetch(ydl: Paced, url: str) -> None:
     parts = parts_of(info) if info else None
     if not info or not parts:
         return fail('unsupported', 'There is no video at this URL.')
-    wait_for_node(t='names', names=names_of(ydl, info))
+    wait_for_node(t='names', names=names_of(ydl, info), about=about(info))
     if refused := refusal(ydl, info, parts):
         ydl.announced_start = moment(info.get('release_timestamp')) or ydl.announced_start
         return fail(*refused, at=ydl.announced_start if refused[0] == 'not_yet' else None)

@@ -1,0 +1,79 @@
+//! Judges a video again when its details have arrived, before its media are downloaded. Many lists lack tags, creators or lengths.
+
+use std::sync::Arc;
+
+use horahora_ledger::{
+    apply::{admission::demand, requests},
+    catalogue::{Transaction, introduce},
+};
+use horahora_protocol::{VideoId, request::RequestStatus};
+use horahora_sources::Item;
+use horahora_storage::tables::{Failure, JobKey, JobRow};
+
+use super::{
+    Deps,
+    listed::{ListedVideos, ListingParts},
+    rows::video_row,
+};
+
+/// Stops the downloads that a verdict or a filter excludes.
+#[derive(Debug)]
+pub(super) struct DetailsCheck {
+    deps: Arc<Deps>,
+    listed: Arc<ListedVideos>,
+}
+
+impl DetailsCheck {
+    pub(super) fn new(deps: &Arc<Deps>, listed: &Arc<ListedVideos>) -> Self {
+        Self { deps: deps.clone(), listed: listed.clone() }
+    }
+
+    /// Stores the details of a job's video. Fails if they show that the video is excluded.
+    pub(super) fn judge(&self, job: &JobRow, details: &Item) -> Result<(), Failure> {
+        let JobKey::Capture { video: id } = &job.key else { return Ok(()) };
+        let (store, item) = (&self.deps.store, as_listed(id, job, details));
+        let mut tx = Transaction::begin(store);
+        let mut video = video_row(store, id)?;
+        introduce(store, &mut video, item.title.as_deref(), item.about().as_ref(), &mut tx)?;
+        tx.put_video(&video);
+        let (_, hold) = demand(store, self.deps.catalogue.approvals(), &tx, None, &video)?;
+        match hold.filter(|hold| hold.code.is_exclusion()) {
+            Some(hold) => tx.commit().map_err(Failure::from).and(Err(Failure::new(hold.code, hold.reason))),
+            // The download has yet to decide who may see these details.
+            None if item.is_restricted => Ok(()),
+            None => Ok(tx.commit()?),
+        }
+    }
+
+    /// Publishes the details that have stopped a download, so that the other members exclude the video without a request to its
+    /// site. For a video that is not public, each member finds that out itself.
+    pub(super) async fn announce(&self, job: &JobRow, details: &Item) -> Result<(), Failure> {
+        let Some(id) = job.video.as_ref().filter(|_| !details.is_restricted) else { return Ok(()) };
+        let item = as_listed(id, job, details);
+        for request in video_row(&self.deps.store, id)?.requests {
+            let Some((_, row)) = requests::find(&self.deps.store, &request)? else { continue };
+            let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+            if row.stand == RequestStatus::Removed
+                || requests::is_local(&row.url)
+                || !self.deps.catalogue.groups().counts(&group, &self.deps.me())
+                || self.deps.audience.withdrawn(&group).has_video(id)?
+            {
+                continue;
+            }
+            let mut parts = ListingParts::new(row.id, row.listings - 1);
+            parts.add(&item);
+            self.listed.publish_listing(&group, parts.part).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The details under the ID and the link that the archive has for the video.
+fn as_listed(id: &VideoId, job: &JobRow, details: &Item) -> Item {
+    let mut item = Item { id: id.clone(), url: job.url.clone(), ..details.clone() };
+    // An RSS feed knows more about its files than their URLs show.
+    if id.site() == "generic" {
+        (item.title, item.published) = (None, None);
+    }
+    item
+}
