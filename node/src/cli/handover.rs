@@ -84,6 +84,14 @@ pub(super) async fn prepare(
         let mut nodes: Vec<_> = members.iter().map(|member| member.node_id.clone()).collect();
         nodes.retain(|other| node.is_none_or(|node| node == other));
         super::encrypted_copies::print_parting(client, &nodes).await;
+        if node.is_none()
+            && members.len() > 1
+            && members.iter().all(|member| member.here || !member.connected)
+        {
+            print(
+                "No other member is online. Keep this node running until one is, or the group still counts its copies.",
+            );
+        }
     }
     let (warning, mut anyway) = (progress.warning.clone(), options.anyway || options.force);
     // In a script, the node's refusal has the warning.

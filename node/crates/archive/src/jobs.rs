@@ -58,7 +58,7 @@ mod deletion_waves;
 mod deps;
 mod details;
 mod details_check;
-mod details_only;
+pub(crate) mod details_only;
 mod disk_space;
 mod download_room;
 mod encode;

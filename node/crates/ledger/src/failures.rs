@@ -44,7 +44,11 @@ pub(crate) fn apply(
 ) -> Result<(), StoreError> {
     let is_final = failure.outcome != Outcome::Later && failure.job.starts_with("capture/");
     let code = serde_json::from_value::<Code>(failure.code.clone().into()).ok().filter(|_| is_final);
-    let Some(code) = code.filter(|code| code.is_withheld() || *code == Code::ExtractorBroken) else {
+    let is_of_video = |code: &Code| {
+        code.is_withheld()
+            || matches!(code, Code::ExtractorBroken | Code::NotMedia | Code::Damaged | Code::Unsupported)
+    };
+    let Some(code) = code.filter(is_of_video) else {
         return Ok(());
     };
     let (key, written) = (key(&failure.job), Some((entry.at, entry.node)));

@@ -177,6 +177,47 @@ async fn a_default_group_gets_no_details_that_only_the_own_account_can_read() {
 }
 
 #[tokio::test]
+async fn details_in_a_group_neither_hide_nor_publish_a_video_of_the_household() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    form_group(&nodes).await;
+    let [author, member] = &nodes;
+    let (link, path) = ("https://www.nicovideo.jp/watch/sm30001", "/api/v1/videos/niconico%3Asm30001");
+    member.cli_json(&["pause"]).await.unwrap();
+    let request = author.cli_json(&["archive", link, "--group", GROUP, "--media", "false"]).await.unwrap();
+    let id = request[0]["id"].as_str().or(request["id"].as_str()).unwrap();
+    let done = author.settled(id, &["done"]).await.unwrap();
+    assert!(done["reason"].as_str().is_some_and(|why| why.contains("only details")), "{done}");
+    let details = author.get_as_admin(path).await.unwrap()["manifest"].take();
+    let has_details = async || Ok(member.get_as_admin(path).await?["manifest"].is_string());
+    member.until("the details have arrived", has_details).await.unwrap();
+    assert!(details.is_string() && fixture.served("sm30001") == 0);
+
+    fixture.set_error("sm30001", Some("private"));
+    save_cookies(member, "nicovideo.jp", NICONICO_COOKIES).await;
+    member.cli_json(&["resume"]).await.unwrap();
+    member.cli_json(&["archive", link, "--household"]).await.unwrap();
+    let plays = async || {
+        let video = member.get_as_admin(path).await?;
+        Ok(fixture.served("sm30001") > 0 && video["state"] == "done" && video["visibility"] != "public")
+    };
+    member.until("the household has the video", plays).await.unwrap();
+    let manifest = member.get_as_admin(path).await.unwrap()["manifest"].take();
+    for node in &nodes {
+        let original = format!("/media/{}/original/0", manifest.as_str().unwrap());
+        assert_ne!(Browser::visitor(node).get(&original).await.status(), StatusCode::OK);
+    }
+    assert_eq!(
+        Browser::admin(member)
+            .await
+            .get(&format!("/media/{}/original/0", manifest.as_str().unwrap()))
+            .await
+            .status(),
+        StatusCode::OK
+    );
+}
+
+#[tokio::test]
 async fn a_new_private_group_gets_no_cookies() {
     let mut node = Node::start(&[]).await.unwrap();
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();

@@ -84,7 +84,7 @@ async fn no_visitor_gets_a_video_that_was_rejected_before_it_arrived() {
     join(&member, &admin).await;
     import(&member, "--household", "sm3", TAG).await;
     import(&admin, "--group=Fans", "sm1", TAG).await;
-    output(&admin, &["follow", &tag_url("QUIET_0"), "--group", "Fans"]).await;
+    output(&admin, &["follow", &tag_url("QUIET_0"), "--all", "--group", "Fans"]).await;
     output(&admin, &["approve", "--tag", TAG, "--refuse", "--group", "Fans"]).await;
     output(&admin, &["approve", "niconico:sm4", "--refuse", "--reason", "A letter", "--group", "Fans"]).await;
     let ada = Browser::invited(&member, "ada", "trusted").await;

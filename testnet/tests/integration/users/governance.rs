@@ -216,13 +216,17 @@ async fn member_cannot_overrule_the_verdict_of_an_admin() {
     }
     assert_eq!(fixture.served("sm30002"), 0);
 
-    // Once the group needs no approvals, a member's earlier rejection stops no download, and a new one is refused.
+    // Once the group needs no approvals, a member's earlier rejection stands until an admin lifts it, and a new one is refused.
     let reject = ["approve", "--group", GROUP, "--refuse", "--creator", "niconico/4243"];
     member.cli_json(&reject).await.unwrap();
     request_in_group(&admin, &tag_url("GOVERN_3")).await;
     let of_creator = "/api/v1/videos/niconico%3Asm30003";
     until_field(&admin, of_creator, "code", "disapproved").await;
     admin.cli_json(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
+    let has_rules = async || Ok(member.cli_json(&["group", "policy", GROUP]).await?["approve"] == "never");
+    member.until("the rules have arrived", has_rules).await.unwrap();
+    assert_eq!(admin.get_as_admin(of_creator).await.unwrap()["code"], "disapproved");
+    admin.cli_json(&["approve", "--group", GROUP, "--open", "--creator", "niconico/4243"]).await.unwrap();
     for node in [&admin, &member] {
         until_field(node, of_creator, "state", "done").await;
     }

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use horahora_ledger::apply::requests::{find, options_of};
 use horahora_protocol::{VideoId, step_limit::StepLimit};
 use horahora_storage::{
-    db::{StoreError, Table},
+    db::{Batch, Store, StoreError, Table},
     tables::{REQUEST_VIDEOS, REQUESTS, VIDEOS},
 };
 use horahora_system::tasks::Tasks;
@@ -44,6 +44,15 @@ pub(super) fn follow(deps: &Arc<Deps>, rechecks: &Arc<RecheckSchedule>, tasks: &
             changed = Some(changes.take());
         }
     });
+}
+
+/// Whether this node has queued a download of a video's media since a request wants them.
+pub(crate) fn has_tried(store: &Store, video: &VideoId) -> Result<bool, StoreError> {
+    Ok(store.get(&WANTED_BY, &video_key(video))?.is_some())
+}
+
+fn video_key(video: &VideoId) -> Vec<u8> {
+    [VIDEO_PREFIX, video.as_str().as_bytes()].concat()
 }
 
 impl Watch {
@@ -86,24 +95,32 @@ impl Watch {
 
     /// Checks the stored videos without media that have at least `requests`, if a further one wants the media.
     async fn queue_checks(&self, videos: &[VideoId], requests: usize) -> Result<(), StoreError> {
-        let (store, mut due) = (self.deps.store.derived(), Vec::new());
+        let (store, mut due, mut own) = (self.deps.store.derived(), Vec::new(), Vec::new());
+        let mut tried = Batch::default();
+        let own_groups = [self.deps.audience.local(), self.deps.feeds.home()];
         for id in videos {
             yield_now().await;
             let video = self.deps.catalogue.video(id)?.filter(|video| video.requests.len() >= requests);
             let Some(video) = video else { continue };
-            let mut wanted_by = 0;
+            let (mut wanted_by, mut is_own) = (0, false);
             for request in &video.requests {
-                wanted_by +=
-                    usize::from(find(&store, request)?.is_some_and(|(_, row)| options_of(&row).media));
+                let Some((_, row)) = find(&store, request)?.filter(|(_, row)| options_of(row).media) else {
+                    continue;
+                };
+                wanted_by += 1;
+                is_own |= row.group.is_none_or(|group| own_groups.contains(&group));
             }
-            let key = [VIDEO_PREFIX, id.as_str().as_bytes()].concat();
+            let key = video_key(id);
             if wanted_by > store.get(&WANTED_BY, &key)?.unwrap_or(0)
                 && self.deps.catalogue.captures.has_only_details(&video)?
             {
-                store.put(&WANTED_BY, &key, &wanted_by)?;
-                due.push(video);
+                tried.put(&WANTED_BY, &key, &wanted_by);
+                // The member that archived the details never learns of a request that stays on this node.
+                if is_own { own.push(video.id) } else { due.push(video) }
             }
         }
-        self.rechecks.queue_in_turn(&due)
+        self.rechecks.queue_missing_media(&own)?;
+        self.rechecks.queue_in_turn(&due)?;
+        store.write(tried)
     }
 }

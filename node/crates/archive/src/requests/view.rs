@@ -37,7 +37,7 @@ use crate::{
         questions::{self, Question},
         queued::{MOVES, request_key, video_key},
     },
-    jobs::{Deps, ImportProgress, Jobs, WITHDRAWN},
+    jobs::{Deps, ImportProgress, Jobs, WITHDRAWN, details_only::has_tried},
     safety::Safety,
 };
 use horahora_ledger::missing_parts::{self, is_too_short};
@@ -57,6 +57,10 @@ const DELETED: &str =
     "A member deleted the last copy of this video. An admin of the group can get it back under Overview.";
 
 const ONLY_DETAILS: &str = "Only the details of this video are archived. The member that archived them downloads the video if it has disk space. Try again to download it on this node.";
+
+const GONE_WITH_DETAILS: &str =
+    "Only the details of this video are archived. Its site no longer has the video.";
+const WANTS_NO_MEDIA: &str = "This download archives only details and comments. To get the videos too, edit it, or ask the member that added it.";
 
 const REJECTED: &str = "The group has rejected some of these videos, so they stay in the household. Their pages show the reason.";
 const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
@@ -294,7 +298,7 @@ impl Views {
             view.reason =
                 Some(view.reason.take().map_or(REJECTED.to_owned(), |first| format!("{first} {REJECTED}")));
         } else if view.state == State::Done && view.reason.is_none() {
-            view.reason = offer.map(str::to_owned);
+            view.reason = offer.or((!view.options.media).then_some(WANTS_NO_MEDIA)).map(str::to_owned);
         }
         self.add_import(&mut view, row)?;
         // A list on a site keeps its name while it has only one video. A folder with one video is named after the video.
@@ -461,7 +465,7 @@ impl Views {
                     assessment = None;
                 } else if wants_media
                     && !assessment.as_ref().is_some_and(|found| found.is_deleted)
-                    && self.mark_missing_media(&mut video)?
+                    && self.mark_missing_media(&mut video, shared)?
                 {
                     // Copies of the details are no copies of the video.
                     assessment = None;
@@ -503,13 +507,25 @@ impl Views {
     }
 
     /// Gives a video of which only the details are archived the state of its media. Returns whether it is such a video.
-    fn mark_missing_media(&self, video: &mut VideoRow) -> Result<bool, StoreError> {
-        if video.state != State::Done || !self.catalogue.captures.has_only_details(video)? {
+    fn mark_missing_media(&self, video: &mut VideoRow, shared: Option<GroupId>) -> Result<bool, StoreError> {
+        let captures = &self.catalogue.captures;
+        let lacks_media = match shared.filter(|_| video.captures.len() > 1) {
+            Some(group) => {
+                !captures.has_media_in(video, &group)? && captures.has_in(video, &group, &Batch::default())?
+            }
+            None => captures.has_only_details(video)?,
+        };
+        if video.state != State::Done || !lacks_media {
             return Ok(false);
         }
+        let is_tried = has_tried(&self.store, &video.id)?;
         let download = self.jobs.queue().get(&JobKey::Look { video: video.id.clone() })?;
         (video.state, video.code, video.reason) = match download.filter(|job| job.state != State::Done) {
             Some(job) => (job.state, job.code, job.reason),
+            None if video.gone.is_some() => {
+                (State::Gone, Some(Code::Gone), Some(GONE_WITH_DETAILS.to_owned()))
+            }
+            None if !is_tried && !captures.authored(video)?.is_empty() => (State::Queued, None, None),
             None => (State::NeedsOperator, None, Some(ONLY_DETAILS.to_owned())),
         };
         Ok(true)

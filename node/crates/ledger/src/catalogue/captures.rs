@@ -37,10 +37,15 @@ struct Candidate {
     told: ManifestSummary,
 }
 
-/// Public captures come before private ones, and undisputed before disputed ones. Then the order is: the original that
+/// Captures with media come before those with only details, public ones before private ones, and undisputed before disputed ones. Then the order is: the original that
 /// most nodes agree on, complete videos before excerpts, the greatest height, a capture from which no formats were
 /// withheld, the highest bit rate, the latest capture (an earlier one may be lost), and the lowest address.
 fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
+    // The first release stored no summaries.
+    let has_media = |one: &Candidate| !one.told.original.is_empty() || one.told == ManifestSummary::default();
+    if among.iter().any(has_media) {
+        among.retain(has_media);
+    }
     if among.iter().any(|one| one.public) {
         among.retain(|one| one.public);
     }
@@ -310,6 +315,20 @@ impl Captures {
             .any(|(_, row)| !row.disputed && (row.groups.is_empty() || row.groups.contains(group))))
     }
 
+    /// Whether a group has a capture of a video that is more than its details.
+    pub fn has_media_in(&self, video: &VideoRow, group: &GroupId) -> Result<bool, StoreError> {
+        for (capture, row) in self.of(video)? {
+            if let Some(manifest) = row.revisions.last()
+                && !row.disputed
+                && (row.groups.is_empty() || row.groups.contains(group))
+                && !self.is_only_details(&capture, manifest)?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Whether each of these groups has a capture of a video. Without groups, whether there is any capture.
     pub fn has_in_all(&self, video: &VideoRow, groups: &[GroupId]) -> Result<bool, StoreError> {
         let batch = Batch::default();
@@ -376,8 +395,12 @@ impl Captures {
 
     /// Whether the shown capture of a video has its details and no media.
     pub fn has_only_details(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        let Some((capture, manifest)) = video.capture.zip(video.manifest) else { return Ok(false) };
-        let summary = self.store.get(&SUMMARIES, &summary_key(&capture, &manifest))?;
+        let shown = video.capture.zip(video.manifest);
+        shown.map_or(Ok(false), |(capture, manifest)| self.is_only_details(&capture, &manifest))
+    }
+
+    fn is_only_details(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
+        let summary = self.store.get(&SUMMARIES, &summary_key(capture, manifest))?;
         Ok(summary.is_some_and(|summary| summary.original.is_empty()))
     }
 
@@ -619,6 +642,12 @@ mod tests {
         let (bare, as_bare) = (one("bare", 2, "", 240, 1), one("as bare", 3, "", 240, 1));
         let other = one("other", 4, "b", 480, 1);
         assert_eq!(chosen(&[first, again, bare, as_bare, other.clone()]), other.capture);
+    }
+
+    #[test]
+    fn public_details_do_not_hide_a_private_video() {
+        let video = Candidate { public: false, ..one("video", 1, "a", 240, 1) };
+        assert_eq!(chosen(&[one("details", 2, "", 1080, 1), video.clone()]), video.capture);
     }
 
     #[test]

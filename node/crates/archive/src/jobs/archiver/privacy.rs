@@ -170,7 +170,7 @@ impl Privacy {
         }
         let access = ingest.access_to(&job.url, &dir.join("without-login")).await;
         for group in requesters.excluded(access).collect::<Vec<_>>() {
-            if !self.deps.catalogue.captures.has_in(video, &group, &Batch::default())? {
+            if !self.deps.catalogue.captures.has_media_in(video, &group)? {
                 tracing::info!(video = %video.id, %group, "the video needed this node's account, so it stays out of the group");
                 self.deps
                     .audience
