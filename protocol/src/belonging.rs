@@ -253,11 +253,16 @@ impl<'a> Judgement<'a> {
         // Somebody has watched a video that is approved in a review, but not one that is approved for its download.
         let is_informed =
             approval.step == rejection.step || (approval.step == Step::Show && approval.is_about_video());
+        // A lower number that is set later must not show a rejected video.
+        let was_enough = || {
+            let mut times = self.approval_times(approval).into_iter().zip(1..);
+            times.any(|(at, count)| self.history.at(at).needed <= count)
+        };
         approval.width() < rejection.width()
             && is_informed
             && (!rejection.covers_earlier || approval.at >= rejection.at)
             && !self.outranks(rejection, approval)
-            && (approval.is_admin || self.complete_since(approval).is_some())
+            && (approval.is_admin || was_enough())
     }
 
     /// The time at which a subject first had as many approvals as the rules then demanded.

@@ -17,7 +17,7 @@ use crate::support::{
     imports::write_audio_folder,
     sites::{node_with_check_interval, tag_url},
     storage::lose_and_restore,
-    uploads::upload,
+    uploads::{UPLOADS, base64, send_raw},
 };
 
 /// Every video of the simulated Niconico has this tag, but no list names it.
@@ -113,9 +113,15 @@ async fn no_visitor_gets_a_video_that_was_rejected_before_it_arrived() {
             }
             "upload" => {
                 let file = fixture.tiny_file("sent").await.unwrap();
-                let path = upload(&ada, "", &group, &file).await;
-                let details = json!({ "title": "sent", "tags": [TAG], "group": group });
-                ada.send(Method::POST, &path, &details).await.error_for_status().unwrap();
+                let fields = [("filename", "film.mp4"), ("title", "sent"), ("tags", TAG), ("group", &group)];
+                let metadata = fields.map(|(key, value)| format!("{key} {}", base64(value))).join(",");
+                let headers = [
+                    ("tus-resumable", "1.0.0"),
+                    ("upload-length", &file.len().to_string()),
+                    ("upload-metadata", &metadata),
+                    ("content-type", "application/offset+octet-stream"),
+                ];
+                send_raw(&ada, Method::POST, UPLOADS, &headers, &file).await.error_for_status().unwrap();
                 &["sent"]
             }
             _ => {

@@ -145,6 +145,7 @@ impl RecheckJob {
 
     fn lacks_wanted_media(&self, row: &VideoRow) -> Result<bool, Failure> {
         Ok(self.deps.catalogue.captures.has_only_details(row)?
+            && self.deps.catalogue.captures.blocked_since(row)?.is_none()
             && wanted_quality(&self.deps.store, &row.id)?.media)
     }
 
@@ -233,7 +234,7 @@ impl RecheckJob {
         let text = job.key.text();
         self.deps.events.progress(&text, 0.0, Step::CheckSite);
         // The group still learns when the site deletes the video.
-        if !self.may_add_to(&capture)? {
+        if !self.may_add_to(&capture)? || self.deps.catalogue.captures.blocked_since(row)?.is_some() {
             let ingest = ingest_for_video(&self.deps, &row.id)?;
             return Ok(ingest.ask(&row.url).await?.is_some_and(|found| found.kind == Kind::Video));
         }

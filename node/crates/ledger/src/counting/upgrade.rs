@@ -173,6 +173,7 @@ fn apply(
         }
         Body::Withdrawal(_) | Body::Recall(_) | Body::Tags(_) | Body::Measure(_) => !is_own,
         Body::Verdict(_)
+        | Body::Block(_)
         | Body::Origin(_)
         | Body::ListCount(_)
         | Body::Said(_)
