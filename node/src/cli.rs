@@ -26,6 +26,7 @@ mod terminal;
 mod add_videos;
 mod approve;
 mod archive;
+mod block;
 mod budgets;
 mod car;
 mod cleanup;
@@ -152,6 +153,10 @@ enum Command {
     },
     /// List, approve or reject videos that need approval
     Approve(approve::Approve),
+    /// As a group's admin, remove videos, creators or tags from the group, undo that, or list the blocks
+    ///
+    /// Every member hides the videos, and no longer downloads, copies or counts them. Nothing is deleted.
+    Block(block::Block),
     /// Import a yt-dlp folder, video files or a .car file (source files are not changed)
     Import(import::Import),
     /// Export videos to a .car file (for offline transfer) or to a folder of video files
@@ -287,10 +292,10 @@ enum Command {
         #[command(subcommand)]
         command: Option<encrypted_copies::EncryptedCommand>,
     },
-    /// Show the videos that strangers can see, withdraw them, or change who sees one video
+    /// Show the videos that strangers can see, unshare them, or change who sees one video
     #[command(name = "audience")]
     Sharing(sharing::Sharing),
-    /// Show the versions of a video whose file has changed, confirm the new one, or take older ones back
+    /// Show the versions of a video whose file has changed, confirm the new one, or unshare older ones
     Versions(versions::Versions),
     /// Accept that the disk with the videos is lost, so that the node starts with an empty one (stop the node first)
     ///
@@ -419,6 +424,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
             car::export(global, &file, query.as_deref(), group.as_deref()).await
         }
         Some(Command::Approve(args)) => approve::approve(global, args).await,
+        Some(Command::Block(args)) => block::block(global, args).await,
         Some(Command::Follow(args)) => follow::follow(global, args).await,
         Some(Command::Unfollow { subscription }) => follow::unfollow(global, &subscription).await,
         Some(Command::Requests { command }) => requests::requests(global, command).await,
@@ -426,6 +432,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Search { words, filters }) => videos::search(global, &words, &filters).await,
         Some(Command::List { all: false, filters }) => videos::search(global, &[], &filters).await,
         Some(Command::List { all: true, .. }) => videos::all(global).await,
+        Some(Command::Delete(args)) if args.blocked => delete::blocked::free(global, &args).await,
         Some(Command::Delete(args)) => delete::delete(global, &args).await,
         Some(Command::Users { command }) => users::users(global, command).await,
         Some(Command::Logs(args)) => logs::logs(global, &args).await,

@@ -20,8 +20,8 @@ pub struct CreatorPage {
     pub results: Results,
     /// The follow button. None without an account.
     pub follow: Option<Follow>,
-    /// Link to the form that hides all videos of the creator. Only for moderators.
-    pub hide: Option<String>,
+    /// Link to the form that blocks the creator: in a group, or else on this node. Only for moderators.
+    pub block: Option<String>,
 }
 
 impl CreatorPage {

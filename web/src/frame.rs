@@ -16,6 +16,8 @@ pub struct Frame {
     pub asks: bool,
     /// Whether the viewer is a moderator.
     pub decides: bool,
+    /// Whether the viewer is an admin of this node, and the node an admin of a group that it has created or joined.
+    pub blocks_in_groups: bool,
     /// Whether the viewer is logged in.
     pub known: bool,
     /// The viewer's account. An admin with a login link may have none.

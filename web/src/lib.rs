@@ -10,6 +10,7 @@ mod archive;
 mod asset;
 mod audit;
 mod bar;
+mod blocks;
 mod browse_folder;
 mod budgets;
 mod card;
@@ -80,6 +81,7 @@ pub use archive::{
 };
 pub use asset::{Asset, asset, hashed as hashed_asset, url as asset_url};
 pub use audit::{ActionView, AuditPage, audit};
+pub use blocks::{BlockNote, BlockPage, BlockRow, BlocksPage, StillShownPage, block, blocks, still_shown};
 pub use browse_folder::{BrowseFolderPage, browse_folder};
 pub use budgets::BudgetView;
 pub use card::{Card, Kept, Matched, Own};

@@ -21,6 +21,8 @@ pub struct SearchPage {
     pub follow: Option<Follow>,
     /// On the page of a tag, the tags that its videos also have.
     pub related_tags: Vec<String>,
+    /// On the page of a tag, the address of the form that blocks it in a group.
+    pub block: Option<String>,
     /// On the page of a tag, the link that plays its videos.
     pub first: Option<String>,
     /// Link that plays the videos in a random order.

@@ -23,6 +23,8 @@ pub struct ConfirmationPage {
     /// Whether the action applies to at least one video.
     pub is_possible: bool,
     pub needs_reason: bool,
+    /// The text with which the field for the reason starts.
+    pub reason: String,
     pub needs_tags: bool,
     /// The lists to choose from: value and label.
     pub lists: Vec<(String, String)>,

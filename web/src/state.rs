@@ -31,6 +31,7 @@ impl StateView {
             "last-copy" => ("warn", "warn", tr("state-last-copy")),
             "too-few" => ("", "copy", tr("state-too-few")),
             "safe" => ("ok", "shield", tr("state-safe")),
+            "blocked" => ("", "hide", tr("state-blocked")),
             "deleted" => ("", "x", tr("state-deleted")),
             other => return StateView::new("", "info", other),
         };

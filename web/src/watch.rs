@@ -89,6 +89,12 @@ pub struct WatchPage {
     pub hidden: Option<Hidden>,
     /// Names of the groups on whose members a shared hide or takedown of this node applies.
     pub governed_groups: String,
+    /// The groups that reject the video.
+    pub block_notes: Vec<crate::BlockNote>,
+    /// The name of each group in which the viewer can block the video, and the address of that form.
+    pub block_forms: Vec<(String, String)>,
+    /// Whether the viewer administers all groups of the video, so that a block on only this node adds nothing.
+    pub administers_groups: bool,
     /// Why only moderators can see the video: it still needs approval.
     pub unseen: Option<String>,
     /// ID of the group in which this node can approve the video.
@@ -337,12 +343,12 @@ impl WatchPage {
     }
 
     pub(crate) fn can_hide(&self) -> bool {
-        self.frame.decides && self.hidden.is_none()
+        self.frame.decides && self.hidden.is_none() && !self.administers_groups
     }
 
     pub(crate) fn can_remove(&self) -> bool {
         let can_delete = self.frame.logged_in && self.deleted.size.is_some();
-        self.audience.withdrawal.is_some() || self.can_hide() || can_delete
+        self.audience.withdrawal.is_some() || !self.block_forms.is_empty() || self.can_hide() || can_delete
     }
 
     pub(crate) fn copies(&self) -> String {

@@ -61,6 +61,7 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
         let more: Brought = parse(&client.post(&path, &json!({})).await?)?;
         added.videos += more.videos;
         added.requests += more.requests;
+        added.rejected.extend(more.rejected);
         (added.left_out, added.kept_subscriptions) = (more.left_out, more.kept_subscriptions);
         anyhow::Ok(more.kept_personal)
     };
@@ -79,7 +80,7 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
 pub(super) fn print_added(added: &Brought) {
     if added.videos != 0 {
         print(format_args!("Added {} to the group.", number_of_videos(added.videos)));
-    } else if added.left_out == 0 && added.personal.is_empty() {
+    } else if added.left_out == 0 && added.personal.is_empty() && added.rejected.is_empty() {
         print("The group already has all these videos. Videos for \"Only me\" never move with this command.");
         print(
             "Videos of another group do not move. To copy them, use `horahora group mirror OTHER --group NAME`.",
@@ -97,7 +98,11 @@ pub(super) fn print_added(added: &Brought) {
     for (videos, heading) in [
         (
             &added.personal,
-            "The group gets these personal videos. `horahora audience VIDEO --household` takes one back:",
+            "The group gets these personal videos. `horahora audience VIDEO --household` unshares one:",
+        ),
+        (
+            &added.rejected,
+            "The group has rejected these videos, so they stay in the household. `horahora audience VIDEO` shows the reason:",
         ),
         (&added.kept_personal, "These personal videos stay here. `--personal yes` adds them:"),
         (

@@ -4,14 +4,16 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use horahora_api::types::approvals::Queue;
-use serde_json::json;
+use horahora_api::types::approvals::{Judged, Queue};
+use serde_json::{Value, json};
 use url::form_urlencoded::byte_serialize;
 
 use super::{
     Global,
     client::Client,
-    groups, print,
+    groups::{self, yes_or_no},
+    number_of_videos, print,
+    terminal::{ask_default_no, is_interactive},
     typed::{Typed, word},
 };
 
@@ -34,6 +36,10 @@ pub(super) struct Approve {
     /// Reject the videos
     #[arg(long, conflicts_with = "open")]
     refuse: bool,
+    /// With --refuse: whether the videos of the creator or tag that the group already shows go too. Only for the group's
+    /// admins [default: a terminal asks, otherwise no]
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no, requires = "refuse")]
+    earlier: Option<bool>,
     /// Undo an earlier decision
     #[arg(long)]
     open: bool,
@@ -56,31 +62,63 @@ pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> 
         show(global, &queue);
         return Ok(ExitCode::SUCCESS);
     }
-    let mut creators = Vec::new();
-    for creator in &args.creator {
-        let Some((site, id)) = creator.split_once('/') else {
-            bail!("{creator} is not a creator ID; use SITE/ID, for example niconico/4242");
-        };
-        creators.push(json!({ "site": site, "id": id }));
-    }
     let ruling = match (args.refuse, args.open) {
         (true, _) => "refused",
         (_, true) => "open",
         _ => "approved",
     };
     let videos = client.video_ids(&args.videos).await?;
-    let body = json!({
+    let mut body = json!({
         "group": group,
         "ruling": ruling,
         "videos": videos,
-        "creators": creators,
+        "creators": creators(&args.creator)?,
         "tags": args.tag,
         "reason": args.reason,
         "step": step,
+        "earlier": args.earlier == Some(true),
     });
-    let response = client.post("/api/v1/approvals", &body).await?;
-    global.report(&response, "Done. The other group members are updated within seconds.");
+    let mut judged = client.post_as::<Judged>("/api/v1/approvals", &body).await?;
+    if judged.still_shown > 0
+        && judged.may_block
+        && args.earlier.is_none()
+        && !global.json
+        && is_interactive()
+    {
+        let videos = number_of_videos(judged.still_shown);
+        if ask_default_no(&format!(
+            "New videos are rejected. The group still shows {videos} from before. Block those too?"
+        ))? {
+            body["earlier"] = json!(true);
+            judged = client.post_as("/api/v1/approvals", &body).await?;
+        }
+    }
+    global.report(&judged, outcome(&judged));
     Ok(ExitCode::SUCCESS)
+}
+
+/// Turns the values of `--creator` into the form of the API.
+pub(super) fn creators(texts: &[String]) -> Result<Vec<Value>> {
+    let parse = |creator: &String| {
+        let Some((site, id)) = creator.split_once('/') else {
+            bail!("{creator} is not a creator ID; use SITE/ID, for example niconico/4242");
+        };
+        Ok(json!({ "site": site, "id": id }))
+    };
+    texts.iter().map(parse).collect()
+}
+
+fn outcome(judged: &Judged) -> String {
+    let videos = number_of_videos(judged.still_shown);
+    match (judged.still_shown, judged.may_block) {
+        (0, _) => "Done. The other group members are updated within seconds.".to_owned(),
+        (_, true) => format!(
+            "New videos are rejected. The group still shows {videos} from before. To block them too, add `--earlier yes`."
+        ),
+        (_, false) => format!(
+            "The rejection is saved, but the group still shows {videos}. This node is no admin of the group, so ask an admin to run `horahora block`."
+        ),
+    }
 }
 
 fn show(global: &Global, queue: &Typed<Queue>) {

@@ -42,7 +42,7 @@ pub(super) fn print_budget(space: &Budget) {
     });
     if space.taken_down > 0 {
         print(format_args!(
-            "Videos that were taken down use {} of that. They stay until you delete them.",
+            "Blocked videos use {} of that. They stay until you delete them.",
             size(space.taken_down)
         ));
     }

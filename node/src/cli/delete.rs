@@ -29,11 +29,16 @@ use super::{
     typed::parse,
 };
 
+pub(super) mod blocked;
+
 #[derive(Debug, Args)]
 pub(super) struct Delete {
     /// Links or IDs of videos, for example sm9
-    #[arg(required = true)]
+    #[arg(required_unless_present = "blocked")]
     videos: Vec<String>,
+    /// Delete the videos that their groups blocked 30 days ago or earlier. This node's own imports, uploads and kept copies stay
+    #[arg(long, conflicts_with = "videos")]
+    pub(super) blocked: bool,
     /// Do not ask. Last copies stay, unless --force is also given
     #[arg(long, short)]
     yes: bool,

@@ -291,7 +291,7 @@ fn report(global: &Global, dir: &Path, summary: &Summary) {
         (summary.failed.len(), "could not be exported, see the reasons above"),
         (summary.not_archived, "skipped: failed, or not archived yet"),
         (summary.incomplete, "skipped: not complete on this node"),
-        (summary.withheld, "skipped: taken down, or deleted on this node"),
+        (summary.withheld, "skipped: blocked, or deleted on this node"),
         (summary.left_out, "left out: Only me or hidden. `--include-hidden` exports them too"),
         (summary.set_aside, moved.as_str()),
     ] {

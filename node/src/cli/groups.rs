@@ -5,6 +5,7 @@ use std::{process::ExitCode, time::Duration};
 use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand};
 use horahora_api::types::{
+    approvals::Queue,
     groups::{Charter, Group, Has, Joined, Member, OpenTicket, Outlook, Policy, Rules, Waits},
     requests::Request,
 };
@@ -120,7 +121,7 @@ pub(super) enum GroupCommand {
         /// Group name or ID [default: the only group]
         #[arg(long)]
         group: Option<String>,
-        /// Also remove these contributions of the node. Uploads are taken down [default: a terminal asks]
+        /// Also remove these contributions of the node. Uploads are blocked [default: a terminal asks]
         #[arg(long, value_name = "KINDS", value_delimiter = ',', conflicts_with = "dry_run")]
         with: Vec<Contribution>,
         /// Whether the node's approvals and rejections stay. Otherwise approved videos wait again, and rejected ones are downloaded unless they need approval
@@ -370,7 +371,14 @@ async fn change_policy(client: &Client, options: &PolicyOptions) -> Result<Value
         except,
         ..
     } = options;
-    let group = format!("/api/v1/groups/{}", find(client, group.as_deref()).await?);
+    let id = find(client, group.as_deref()).await?;
+    let mut now_visible = None;
+    if show.as_ref().is_some_and(|show| super::typed::word(show) == "never") {
+        let queue =
+            client.get_as::<Queue>(&format!("/api/v1/approvals?group={id}&step=show&limit=1")).await?;
+        now_visible = Some(queue.waiting);
+    }
+    let group = format!("/api/v1/groups/{id}");
     let (policy, rules) = (format!("{group}/policy"), format!("{group}/rules"));
     let charter = format!("{group}/charter");
     if admins_decide.or(*apply_takedowns).is_some() {
@@ -389,7 +397,7 @@ async fn change_policy(client: &Client, options: &PolicyOptions) -> Result<Value
     let Policy { members_invite } = parse(&client.get(&policy).await?)?;
     let Rules { approve, show, copies, exceptions, .. } = parse(&client.get(&rules).await?)?;
     let charter = parse(&client.get(&charter).await?)?;
-    Ok(json!(GroupRules { members_invite, charter, approve, show, copies, exceptions }))
+    Ok(json!(GroupRules { members_invite, charter, approve, show, copies, exceptions, now_visible }))
 }
 
 /// `horahora invite`. It does not choose the unused group that every node starts with.
@@ -447,6 +455,9 @@ struct GroupRules {
     show: Approve,
     copies: u64,
     exceptions: Vec<String>,
+    /// After `--show never`: the number of videos that have waited for the review.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    now_visible: Option<u64>,
 }
 
 /// Prints the response as text.
@@ -548,6 +559,9 @@ fn print_rules(rules: &GroupRules) {
         }
         Approve::Never => "Downloaded videos are visible at once.",
     });
+    if let Some(videos) = rules.now_visible {
+        print(format_args!("Waiting videos that become visible: {videos}. Rejected videos stay hidden."));
+    }
     print(match rules.copies {
         0 => "Members do not have to keep copies of each other's videos.".to_owned(),
         copies => format!("Number of other members that keep a copy of each video: {copies}."),

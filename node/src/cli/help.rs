@@ -17,7 +17,7 @@ pub(super) const TASKS: [(&str, &[Row]); 5] = [
             ("follow, unfollow", "Start or end a subscription to a channel or playlist"),
             ("inspect", "Show what a link contains"),
             ("downloads", "List, retry and remove downloads"),
-            ("approve", "Approve or reject waiting videos"),
+            ("approve, block", "Approve or reject waiting videos, or remove videos from a group"),
             ("missing", "List missing videos"),
             ("check-list", "Find the videos of a list that are gone from their sites"),
         ],
@@ -42,7 +42,7 @@ pub(super) const TASKS: [(&str, &[Row]); 5] = [
             ("accounts", "Manage accounts and invitations"),
             ("share", "Create a share link for somebody without an account"),
             ("audience", "Show or change who sees a video"),
-            ("versions", "Confirm or take back versions of a changed file"),
+            ("versions", "Confirm or unshare versions of a changed file"),
         ],
     ),
     (

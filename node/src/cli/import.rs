@@ -207,6 +207,12 @@ pub(super) fn skipped(request: &Request) -> (Vec<(&str, &str)>, u64) {
 /// named Household or Only me.
 fn other_audiences(audience: &str, is_named: bool, videos: &[Typed<RequestedVideo>]) -> Vec<String> {
     let line = |video: &Typed<RequestedVideo>| {
+        if let Some(reason) = &video.rejection {
+            return Some(format!(
+                "rejected by the group, so it stays in the household: {}: {reason}",
+                video.title
+            ));
+        }
         let (state, option) = match (audience, video.visibility.as_str()) {
             ("private", "public" | "group") if is_named => ("still shared", "--household"),
             ("me", "public" | "group") if is_named => ("still shared", "--only-me"),

@@ -38,7 +38,7 @@ enum Action {
     Share,
     /// Leave these videos in the household for good
     KeepInHousehold,
-    /// Take back the shared videos whose files are hidden or in a narrower folder
+    /// Unshare the videos whose files are hidden or in a narrower folder
     TakeBack,
     /// Leave these videos in their groups
     KeepShared,

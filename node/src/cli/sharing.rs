@@ -97,12 +97,12 @@ impl Destination {
 
 #[derive(Debug, Args)]
 pub(super) struct Sharing {
-    /// Show who sees this video. --household withdraws it from the public, and takes a personal video back from its groups, which
+    /// Show who sees this video. --household unshares it from the public, and a personal video also from its groups, which
     /// first reads all its data. --public and --group publish it
     video: Option<String>,
     #[command(flatten)]
     destination: Destination,
-    /// Withdraw all videos from the public, and keep new ones in the household; or only uploads and other personal videos
+    /// Unshare all videos from the public, and keep new ones in the household; or only uploads and other personal videos
     #[arg(long, value_name = "all|personal", value_parser = ["all", "personal"], conflicts_with = "video")]
     withdraw: Option<String>,
     /// Show the default audience of new links, or set it with --group or --household. With --public, the setting publish decides
@@ -137,11 +137,14 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     let audience = video.as_ref().map(|_| parse::<Audience>(&response)).transpose()?;
     match &audience {
         _ if global.json => print(&response),
-        Some(audience) => print_visibility(audience, *household || *only_me),
+        Some(audience) => {
+            print_rejections(audience);
+            print_visibility(audience, *household || *only_me);
+        }
         None if args.withdraw.is_some() => {
             let response: Withdrawn = parse(&response)?;
             print(format_args!(
-                "Withdrew {} from the public. Copies that other nodes have made stay there.",
+                "Unshared {} from the public. Copies that other nodes have made stay there.",
                 number_of_videos(response.videos)
             ));
         }
@@ -159,7 +162,7 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
                 print_videos(&response.examples);
             }
             if response.videos != 0 || response.requests != 0 {
-                print("`horahora audience --withdraw all` withdraws them from the public.");
+                print("`horahora audience --withdraw all` unshares them.");
             }
             print_groups(&response);
             print_questions(&response);
@@ -180,7 +183,7 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     }
     if audience.as_ref().is_some_and(|audience| audience.limited) && !global.json {
         print(
-            "Its file has moved into a folder with a narrower audience, which limits it on this node only. `horahora folders` shows whether a take-back waits for your answer.",
+            "Its file has moved into a folder with a narrower audience, which limits it on this node only. `horahora folders` shows whether it waits to be unshared.",
         );
     }
     let is_unshared = |audience: &Audience| matches!(audience.visibility.as_str(), "private" | "me");
@@ -188,9 +191,9 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
         audience.filter(|audience| audience.taken_back && is_unshared(audience) && !global.json)
     {
         print(if audience.in_former_group {
-            "The video is taken back only from this node's present groups. It needs an encrypted copy to be safe."
+            "The video is unshared only from this node's present groups. It needs an encrypted copy to be safe."
         } else {
-            "The video is taken back. Members delete their copies when they are online. It then needs an encrypted copy to be safe."
+            "The video is unshared. Members delete their copies when they are online. It then needs an encrypted copy to be safe."
         });
         if !audience.offline_members.is_empty() {
             print(format_args!(
@@ -203,13 +206,26 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     Ok(ExitCode::SUCCESS)
 }
 
+fn print_rejections(audience: &Audience) {
+    for rejection in &audience.rejections {
+        let effect = if rejection.stays_at_home {
+            "so it stays in the household"
+        } else {
+            "so the group does not show it"
+        };
+        let (group, reason) = (one_line(&rejection.group_name), one_line(&rejection.reason));
+        print(format_args!("The group {group} has rejected this video, {effect}. {reason}"));
+    }
+}
+
 /// `is_narrowed`: the user has just chosen Household or Only me.
 fn print_visibility(audience: &Audience, is_narrowed: bool) {
     print(match audience.visibility.as_str() {
+        _ if audience.blocked => "Only moderators can see this video.",
         "public" => return print("Everybody can see this video."),
         "group" if is_narrowed => {
             "The members of its private groups can still see this video. A video stays in a group if it is not personal, \
-             if this node has left the group, or until every member who added it takes it back. `horahora why` lists its copies."
+             if this node has left the group, or until every member who added it unshares it. `horahora why` lists its copies."
         }
         "group" => "The members of its private groups can see this video.",
         _ if audience.in_former_group => "This node no longer shares the video.",
@@ -218,7 +234,7 @@ fn print_visibility(audience: &Audience, is_narrowed: bool) {
     });
     if audience.in_former_group {
         print(
-            "This node could not withdraw it from a group, because it was no longer a member. Members may still have the video, \
+            "This node could not unshare it from a group, because it was no longer a member. Members may still have the video, \
              and those of a public group offer it to everybody. Ask them to delete it.",
         );
     }
@@ -312,7 +328,7 @@ fn print_questions(content: &PublicContent) {
         ),
         (
             &content.shared_by_default,
-            "An earlier version has shared these personal videos, perhaps unasked. `horahora audience VIDEO --household` takes one back:",
+            "An earlier version has shared these personal videos, perhaps unasked. `horahora audience VIDEO --household` unshares one:",
         ),
     ] {
         if !videos.is_empty() {
@@ -323,15 +339,15 @@ fn print_questions(content: &PublicContent) {
     if !content.shared_by_others.is_empty() {
         print(
             "An earlier version has shared your links to these personal videos, perhaps unasked. Other members have downloaded them, \
-             so this node cannot take them back. An admin who governs their group can take them down:",
+             so this node cannot unshare them. An admin of their group can block them:",
         );
     }
     for video in &content.shared_by_others {
         let nodes = one_line(&video.downloaded_by.join(", "));
         let step = if video.kept {
-            format!("{nodes} cannot take it back while a list or another member wants it.")
+            format!("{nodes} cannot unshare it while a list or another member wants it.")
         } else if video.has_link {
-            format!("{nodes} can take it back after you withdraw your link on the page People.")
+            format!("{nodes} can unshare it after you unshare your link on the page People.")
         } else {
             format!(
                 "Ask {nodes} to run `horahora audience {} --household`, with version 0.5.0 or later.",

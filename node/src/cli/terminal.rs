@@ -49,11 +49,19 @@ pub(super) fn is_interactive() -> bool {
 }
 
 pub(super) fn ask_default_no(question: &str) -> io::Result<bool> {
-    write!(io::stdout(), "{} [y/N] ", escaped(question))?;
+    Ok(matches!(ask(question, "y/N")?.as_str(), "y" | "yes"))
+}
+
+pub(super) fn ask_default_yes(question: &str) -> io::Result<bool> {
+    Ok(matches!(ask(question, "Y/n")?.as_str(), "" | "y" | "yes"))
+}
+
+fn ask(question: &str, choices: &str) -> io::Result<String> {
+    write!(io::stdout(), "{} [{choices}] ", escaped(question))?;
     io::stdout().flush()?;
     let mut reply = String::new();
     io::stdin().read_line(&mut reply)?;
-    Ok(matches!(reply.trim().to_lowercase().as_str(), "y" | "yes"))
+    Ok(reply.trim().to_lowercase())
 }
 
 /// Formats the fields of log lines.

@@ -36,7 +36,7 @@ pub(super) struct Versions {
     /// The files are different videos: make each older one a video of its own
     #[arg(long, requires = "video", group = "action")]
     separate: bool,
-    /// Take back even though the newest version has too few copies
+    /// Unshare even though the newest version has too few copies
     #[arg(long, requires = "take_back")]
     force: bool,
 }
@@ -109,7 +109,7 @@ async fn confirm_all(global: &Global, client: &Client) -> Result<ExitCode> {
     global.report(result, format!("Confirmed {}.", versions(confirmed)));
     if waiting > 0 {
         bail!(
-            "still unconfirmed: {}; `horahora versions` lists them. A video that may have been taken back needs `horahora versions VIDEO --confirm`",
+            "still unconfirmed: {}; `horahora versions` lists them. A video that may have been unshared needs `horahora versions VIDEO --confirm`",
             versions(waiting)
         );
     }
@@ -158,7 +158,7 @@ fn chosen(args: &Versions, list: &FileVersions) -> Result<(&'static str, Vec<Str
     };
     let ids: Vec<_> = list.versions.iter().filter(is_chosen).map(|one| one.id.clone()).collect();
     match (args.take_back, ids.is_empty()) {
-        (true, true) => bail!("no group has an older version of this video that this node can take back"),
+        (true, true) => bail!("no group has an older version of this video that this node can unshare"),
         (true, false) if !list.safe && !args.force => bail!(
             "the newest version has too few copies, and the members would delete the older ones; wait until the video is safe, or add --force"
         ),

@@ -97,6 +97,7 @@ mod network {
     mod copy_reasons;
     mod follow_links;
     mod generations;
+    mod group_blocks;
     mod group_mirrors;
     mod groups;
     mod malicious_peers;

@@ -13,7 +13,8 @@ use super::Lang;
 
 const FAMILIES: [&str; 3] = ["reason-", "failure-", "error-"];
 /// Stored messages and those of released nodes use terms of the API, or name former pages. Each such phrase, and its replacement.
-const RENAMED: [(&str, &str); 13] = [
+const RENAMED: [(&str, &str); 14] = [
+    ("withdrew it from the group", "unshared it from the group"),
     ("(rest_hours)", "(quiet_hours)"),
     ("`horahora verify`", "`horahora doctor --verify`"),
     ("options of the request", "options of the download"),

@@ -105,8 +105,8 @@ pub(crate) async fn judge(
 ) -> Result<(axum::Extension<ActionText>, Json<Judged>), ApiError> {
     let said = body.read_strictly("bad-verdict")?;
     let view = memberships.group_or_own(&said.group)?;
-    let (subjects, done) = approvals.judge(&view.id, said).await?;
-    Ok((axum::Extension(done), Json(Judged { subjects: subjects as u64 })))
+    let approvals::Judged { subjects, still_shown, may_block, done } = approvals.judge(&view, said).await?;
+    Ok((axum::Extension(done), Json(Judged { subjects: subjects as u64, still_shown, may_block })))
 }
 
 pub(crate) async fn rules(

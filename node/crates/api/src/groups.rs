@@ -180,6 +180,7 @@ pub(crate) async fn bring(
         videos: added.videos as u64,
         requests: added.requests as u64,
         left_out: added.left_out() as u64,
+        rejected: named(&visibility, viewer, &added.rejected),
         personal: named(&visibility, viewer, &added.personal),
         kept_personal: named(&visibility, viewer, &added.kept_personal),
         kept_private: named(&visibility, viewer, &added.kept_private),

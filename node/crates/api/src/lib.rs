@@ -2,6 +2,7 @@
 
 mod account;
 mod approvals;
+mod blocks;
 mod body;
 mod budgets;
 mod car;

@@ -127,6 +127,11 @@ fn video_page(
         .into_iter()
         .map(|row| {
             Ok(RequestedVideo {
+                rejection: row
+                    .exclusions
+                    .iter()
+                    .find(|one| one.stays_at_home)
+                    .map(|one| one.hold.reason.clone()),
                 visibility: visibility_name(groups, video_records, &row)?.to_owned(),
                 id: row.id.to_string(),
                 title: row.title.clone(),

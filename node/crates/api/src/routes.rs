@@ -17,6 +17,7 @@ use horahora_web_services::{
     },
     services::{
         approvals::Judgement,
+        blocks::{BlockUndoing, NewBlock},
         bulk::{BulkOptions, NewSelection},
         cleaner::Deletion,
         decisions::NewMeasure,
@@ -36,7 +37,7 @@ use horahora_web_services::{
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
-    account, approvals, budgets, car, cleanup, comments, deletion, encrypted_copies, events, folders,
+    account, approvals, blocks, budgets, car, cleanup, comments, deletion, encrypted_copies, events, folders,
     group_cookies, group_mirrors, group_viewers, groups, handover, health, imports, inspect, jobs, library,
     list_checks, lists, lookup, measures, metrics, node, nodes,
     openapi::{
@@ -47,6 +48,7 @@ use crate::{
     types::{
         Id, Items, Nothing, Page,
         approvals::{Judged, Queue},
+        blocks::{Block, BlockEffect, Unblocked},
         bodies,
         cleanup::{CleanupRules, NewCleanup},
         folders::{FolderChange, ImportedFolder},
@@ -177,7 +179,7 @@ fn selections() -> Vec<Op> {
             .gives::<VideoSelection>(201)
             .fails(400, "bad-selection, bad-search")
             .fails(403, "account-needed")
-            .fails(409, "many-selections"),
+            .fails(409, "many-selections, nothing-to-free"),
         get("/api/v1/selections/{selection}", Viewer.of(Subject::Record), show)
             .gives::<VideoSelection>(200)
             .fails(404, "unknown-selection"),
@@ -330,6 +332,31 @@ fn approvals() -> Vec<Op> {
             .fails(403, "not-allowed")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
+        get("/api/v1/blocks", Moderator, blocks::list)
+            .query("group", text())
+            .gives::<Items<Block>>(200)
+            .fails(404, "unknown-group"),
+        post("/api/v1/blocks", Admin, blocks::block)
+            .checks::<NewBlock>()
+            .gives::<BlockEffect>(200)
+            .fails(400, "bad-block, bad-verdict")
+            .fails(403, "not-allowed")
+            .fails(404, "unknown-group")
+            .fails(409, "several-groups, not-in-group"),
+        post("/api/v1/blocks/preview", Admin, blocks::preview)
+            .checks::<NewBlock>()
+            .gives::<BlockEffect>(200)
+            .fails(400, "bad-block, bad-verdict")
+            .fails(403, "not-allowed")
+            .fails(404, "unknown-group")
+            .fails(409, "several-groups, not-in-group"),
+        post("/api/v1/blocks/undo", Admin, blocks::undo)
+            .checks::<BlockUndoing>()
+            .gives::<Unblocked>(200)
+            .fails(400, "bad-block, bad-verdict")
+            .fails(403, "not-allowed")
+            .fails(404, "unknown-group")
+            .fails(409, "several-groups, not-blocked"),
         get("/api/v1/sites", Admin, sites::list).gives::<Items<Site>>(200),
         put("/api/v1/sites/{site}/cookies", Admin.of(Subject::Name), sites::keep_cookies)
             .checks::<bodies::Cookies>()

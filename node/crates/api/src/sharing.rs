@@ -25,6 +25,7 @@ use horahora_web_services::{
 
 use crate::{
     safety::named,
+    types::blocks::Rejection,
     types::safety::{
         Audience, LinkAudience, PublicContent, SharedContent, VideoOfOthers, Withdrawal, Withdrawn,
     },
@@ -139,7 +140,21 @@ fn describe(
     change: &AudienceChange,
 ) -> Result<Json<Audience>, ApiError> {
     let facts = changer.audience.records().facts(&video.id)?;
+    let rejected = video.exclusions.iter().filter(|exclusion| exclusion.rejected_since.is_some());
+    let rejections = rejected.filter_map(|exclusion| {
+        Some(Rejection {
+            group: exclusion.group.to_string(),
+            group_name: changer.groups.get(&exclusion.group)?.name.clone(),
+            reason: exclusion.hold.reason.clone(),
+            stays_at_home: exclusion.stays_at_home,
+        })
+    });
     Ok(Json(Audience {
+        rejections: rejections.collect(),
+        blocked: video
+            .unseen
+            .as_ref()
+            .is_some_and(|hold| hold.code == horahora_storage::tables::Code::Disapproved),
         limited: facts.limit.is_some() && changer.audience.records().is_shared(&video.id)?,
         taken_back: change.is_taken_back,
         offline_members: change.offline_members.iter().map(|node| changer.names.node(node)).collect(),

@@ -12,6 +12,7 @@ use utoipa::{
 };
 
 pub mod approvals;
+pub mod blocks;
 pub(crate) mod bodies;
 pub mod cleanup;
 pub(crate) mod collections;
@@ -26,7 +27,7 @@ pub(crate) mod progress;
 pub mod requests;
 pub mod safety;
 pub mod search;
-pub(crate) mod selections;
+pub mod selections;
 pub mod share_links;
 pub mod storage;
 pub mod subscriptions;
@@ -100,8 +101,9 @@ pub struct Id {
 }
 
 /// Properties that may be missing. All others are always present, and null if unknown.
-pub(crate) const SOMETIMES: [(&str, &str); 43] = [
+pub(crate) const SOMETIMES: [(&str, &str); 44] = [
     ("Brought", "personal"),
+    ("Brought", "rejected"),
     ("Brought", "kept_personal"),
     ("Brought", "kept_private"),
     ("Brought", "kept_unconfirmed"),

@@ -118,7 +118,7 @@ pub enum FolderError {
     )]
     NotInPlace,
     #[error(
-        "Nothing was taken back, because no video of this folder waits for that. The page of each video shows its audience."
+        "Nothing was unshared, because no video of this folder waits for that. The page of each video shows its audience."
     )]
     NothingToTakeBack,
     #[error("The videos need {}, but the disk of this folder has only {} free.", size(*needed), size(*free))]

@@ -35,6 +35,7 @@ use horahora_system::{
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+pub mod blocked;
 mod consent;
 mod decisions;
 mod demand;
@@ -105,6 +106,8 @@ pub struct Assessment {
     pub is_ours: bool,
     /// Whether the video is lost because an admin confirmed the deletion of its last copy, or gave it up.
     pub is_deleted: bool,
+    /// The time since which all its groups block or reject the video. It then needs no copies, like a deleted one.
+    pub blocked_since: Option<horahora_protocol::Timestamp>,
     /// Whether a version comes back from an encrypted copy. It does not while the video's disk is missing.
     pub is_restoring: bool,
     /// Whether it has enough copies, but a restore would give it a wider audience.
@@ -369,11 +372,12 @@ impl Census<'_> {
         let current = versions.into_iter().zip(&facts).filter(|(_, one)| !is_over(one));
         let (versions, fates): (Vec<_>, Vec<_>) = current.map(|(copies, one)| (copies, one.fate)).unzip();
         // No member reports its copy after the admins' takedown, so the video would look lost. A blocked one needs no copies.
-        let is_taken_down = catalogue.measures().is_taken_down_by_admins(video)?
-            || catalogue.captures.blocked_since(video)?.is_some();
+        let blocked_since = catalogue.captures.blocked_since(video)?;
+        let is_taken_down = catalogue.measures().is_taken_down_by_admins(video)? || blocked_since.is_some();
         let is_restoring = versions.iter().any(|copies| copies.is_only_encrypted()) && self.is_mounted(video);
         let lacks_audience = decisions::lacks_audience(self, video, &versions)?;
         Ok((!versions.is_empty()).then(|| Assessment {
+            blocked_since,
             lacks_audience,
             versions,
             is_ours,

@@ -107,8 +107,9 @@ pub(crate) async fn add_videos(
 fn result(added: &Added, group: &str) -> Option<String> {
     let message = tr(if added.videos == 0 { "group-brought-none" } else { "group-brought" });
     let sentences = [
-        (added.videos > 0 || added.left_out() == 0)
+        (added.videos > 0 || added.left_out() + added.rejected.len() == 0)
             .then(|| message.with("videos", tr("videos").with("n", added.videos)).with("name", group)),
+        (!added.rejected.is_empty()).then(|| tr("group-brought-rejected").with("n", added.rejected.len())),
         (added.requests > 0).then(|| tr("group-brought-requests").with("n", added.requests)),
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().map(String::from).collect();

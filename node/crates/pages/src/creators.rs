@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use axum::extract::{Path, RawQuery};
 use horahora_accounts::Rank;
+use horahora_protocol::approval::Subject;
 use horahora_sources::CreatorProfile;
 use horahora_user_actions::services::visibility::VisibleVideo;
 use horahora_web::{CreatorPage, tr};
@@ -66,10 +67,15 @@ pub(crate) async fn page(
     let term = format!("{site}/{id}");
     let totals = services.browsing.totals(CollectionKind::Creators, &term, *viewer).await?;
     let profile = timeout(PROFILE_WAIT, profile_in(&services.media, &videos)).await.ok().flatten();
+    let frame = page_frame(&services.frames, headers);
+    let block = match frame.blocks_in_groups {
+        true => crate::blocks::form_path(&Subject::Creator { site: site.clone(), id: id.clone() }, None),
+        false => format!("/people?kind=creator&id={}#decide", part(&term)),
+    };
     let page = CreatorPage {
         picture: profile.as_ref().and_then(CreatorProfile::picture).map(str::to_owned),
         description: profile.map(|profile| profile.description).unwrap_or_default(),
-        frame: page_frame(&services.frames, headers),
+        frame,
         name: name.unwrap_or_else(|| tr("creator-no-name").into()),
         earlier: names.iter().skip(1).map(|row| (row.name.clone(), date(row.since.0))).collect(),
         url: names.iter().find_map(|row| row.url.clone()),
@@ -81,7 +87,7 @@ pub(crate) async fn page(
             &SearchQuery::of_creator(&site, &id),
             "creator",
         )?,
-        hide: viewer.is(Rank::Moderator).then(|| format!("/people?kind=creator&id={}#decide", part(&term))),
+        block: viewer.is(Rank::Moderator).then_some(block),
         site,
     };
     show(horahora_web::creator(&page))

@@ -29,6 +29,7 @@ mod add_videos;
 mod archive;
 mod assets;
 mod audit;
+mod blocks;
 mod browse_folders;
 mod browsers;
 mod budgets;
@@ -146,9 +147,11 @@ impl Cards {
 /// The card of a video, for grids and lists.
 fn card(services: &Cards, video: &VisibleVideo) -> Card {
     // A card shows the safety only of videos that are lost or gone from their site.
-    let may_be_marked = video.gone.is_some() || !services.safety.is_stored_here(video);
+    let may_be_marked =
+        video.gone.is_some() || !video.exclusions.is_empty() || !services.safety.is_stored_here(video);
     let assessment = may_be_marked.then(|| services.safety.assess(video).ok().flatten()).flatten();
     let safety = assessment.as_ref().and_then(|found| match found.state() {
+        _ if found.blocked_since.is_some() => Some(StateView::of("blocked")),
         SafetyState::Lost if !found.has_any_copy() => Some(safety::lost_state(found)),
         _ if found.is_restoring => Some(safety::restoring_state()),
         // Uploads never had a site, so only a removal there is news.

@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use axum::{
+    Extension,
+    response::{Html, IntoResponse},
+};
 use bytes::Bytes;
 use horahora_accounts::Rank;
 use horahora_archive::requests::{Filter, Queue, Requests};
@@ -22,20 +26,23 @@ use horahora_user_actions::{
     },
     uploads::Uploads,
 };
-use horahora_web::{Approvals, Choice, DownloadFilter, NextStep, StandingRow, WaitingRow, tr};
+use horahora_web::{
+    Action, Approvals, Choice, DownloadFilter, NextStep, StandingRow, StillShownPage, WaitingRow, tr,
+};
 use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
     format::{ago, duration},
     services::{
-        approvals::{Approvals as ApprovalsService, ApprovalsQuery, CreatorName, Judgement, SHOWN},
+        approvals::{Approvals as ApprovalsService, ApprovalsQuery, CreatorName, Judged, Judgement, SHOWN},
         archiving::{Archiving, without_path},
         link_suggestions::LinkSuggestions,
         memberships::Memberships,
         totals::Totals,
         user_uploads::UserUploads,
     },
+    state::frame::{Frames, page_frame},
 };
 
 use crate::{
@@ -53,6 +60,7 @@ pub(crate) async fn change(
     approvals: Service<ApprovalsService>,
     memberships: Service<Memberships>,
     download_list: DownloadList,
+    frames: Frames,
     rule_change: RuleChange,
     visit: Visit,
     body: Bytes,
@@ -68,12 +76,30 @@ pub(crate) async fn change(
         ..ApprovalsQuery::default()
     };
     match judge_form(&approvals, &memberships, &query.group, &action, &fields).await {
-        Ok(done) => {
-            let group = memberships.group_or_own(&query.group)?.id;
-            redirect_audited(done, &queue_path(&group, query.step()?))
+        Ok(judged) => {
+            let back = queue_path(&memberships.group_or_own(&query.group)?.id, query.step()?);
+            if judged.still_shown == 0 {
+                return redirect_audited(judged.done, &back);
+            }
+            let page = StillShownPage {
+                frame: page_frame(&frames, &visit.headers),
+                videos: judged.still_shown,
+                block: judged.may_block.then(|| with_earlier(&fields)),
+                back,
+            };
+            Ok((Extension(judged.done), Html(horahora_web::still_shown(&page))).into_response())
         }
         Err(error) => show_problem(&download_list, &visit, DownloadFilter::Approval, query, error).await,
     }
+}
+
+/// The button that repeats a rejection for the earlier videos.
+fn with_earlier(form: &Fields) -> Action {
+    let mut fields = vec![("earlier", "yes".to_owned())];
+    for name in ["do", "group", "step", "reason", "video", "creator", "tag"] {
+        fields.extend(form.all(name).into_iter().map(|value| (name, value)));
+    }
+    Action { label: tr("block-earlier-yes").into(), href: "/moderate".to_owned(), fields }
 }
 
 /// `POST /moderate/uploads`
@@ -169,17 +195,14 @@ async fn judge_form(
     group: &str,
     word: &str,
     fields: &Fields,
-) -> Result<ActionText, ApiError> {
-    let creators = fields.all("creator");
-    let creators = creators.iter().filter_map(|creator| creator.split_once('/'));
+) -> Result<Judged, ApiError> {
     let judgement = Judgement {
         group: group.to_owned(),
         ruling: word.to_owned(),
         videos: fields.all("video"),
-        creators: creators
-            .map(|(site, id)| CreatorName { site: site.to_owned(), id: id.to_owned() })
-            .collect(),
-        tags: fields.all("tag"),
+        creators: fields.all("creator").iter().filter_map(|creator| CreatorName::of(creator)).collect(),
+        tags: fields.all("tag").into_iter().filter(|tag| !tag.trim().is_empty()).collect(),
+        earlier: fields.first("earlier") == "yes",
         reason: fields.first("reason"),
         step: fields.first("step"),
     };
@@ -187,7 +210,7 @@ async fn judge_form(
         return Err(ApiError::bad("bad-verdict", "Select at least one video, creator or tag first."));
     }
     let view = memberships.group_or_own(group)?;
-    approvals.judge(&view.id, judgement).await.map(|(_, done)| done)
+    approvals.judge(&view, judgement).await
 }
 
 horahora_web_services::services! {
@@ -316,28 +339,43 @@ fn waiting_row(names: &Names, video: &VisibleVideo, category: Option<&str>) -> W
     }
 }
 
-fn standing_row(
+/// The name and value of the form field that stands for a subject.
+pub(super) fn subject_field(subject: &Subject) -> (&'static str, String) {
+    match subject {
+        Subject::Video(id) => ("video", id.to_string()),
+        Subject::Creator { site, id } => ("creator", format!("{site}/{id}")),
+        Subject::Tag(tag) => ("tag", tag.clone()),
+    }
+}
+
+pub(super) fn subject_name(
+    names: &Names,
+    visibility: &VisibilityRules,
+    viewer: Viewer,
+    subject: &Subject,
+) -> String {
+    match subject {
+        Subject::Video(id) => {
+            let title = visibility.video(viewer, id).ok().flatten().map(|video| video.into_row().title);
+            title.filter(|title| !title.is_empty()).unwrap_or_else(|| id.to_string())
+        }
+        Subject::Creator { site, id } => {
+            let names = names.creator(site, id).unwrap_or_default();
+            let name = names.first().map_or_else(|| id.clone(), |row| row.name.clone());
+            tr("mod-by-creator").with("name", name).with("site", site).into()
+        }
+        Subject::Tag(tag) => tr("mod-by-tag").with("tag", tag).into(),
+    }
+}
+
+pub(super) fn standing_row(
     name_service: &Names,
     visibility: &VisibilityRules,
     viewer: Viewer,
     row: &Vote,
 ) -> StandingRow {
-    let (name, value, what) = match &row.subject {
-        Subject::Video(id) => {
-            let video = visibility.video(viewer, id).ok().flatten();
-            ("video", id.to_string(), video.map_or_else(|| id.to_string(), |video| video.into_row().title))
-        }
-        Subject::Creator { site, id } => {
-            let names = name_service.creator(site, id).unwrap_or_default();
-            let name = names.first().map_or_else(|| id.clone(), |row| row.name.clone());
-            (
-                "creator",
-                format!("{site}/{id}"),
-                tr("mod-by-creator").with("name", name).with("site", site).into(),
-            )
-        }
-        Subject::Tag(tag) => ("tag", tag.clone(), tr("mod-by-tag").with("tag", tag).into()),
-    };
+    let (name, value) = subject_field(&row.subject);
+    let what = subject_name(name_service, visibility, viewer, &row.subject);
     let approved = row.ruling == Ruling::Approved;
     let reason = if row.reason.is_empty() { String::new() } else { format!(": {}", row.reason) };
     StandingRow {

@@ -123,6 +123,7 @@ pub(crate) async fn page(
     };
     if let Some(totals) = &totals {
         facts.videos = Some((totals.safety.count(SafetyState::Safe), totals.safety.total()));
+        facts.freeable = totals.safety.freeable;
         facts.has_only_copies = has_only_copies(&services.groups, &totals.safety);
         facts.pending = Pending::ALL.map(|kind| (kind, totals.safety.pending.count(kind))).into();
         facts.pending.retain(|(_, videos)| *videos > 0);
@@ -230,6 +231,7 @@ async fn add_copies(services: &NodeOverview, summary: &Summary, page: &mut Overv
     page.copying.extend((is_sending && !encrypted.at_friends.is_empty()).then(|| encrypted.summary()));
     let notes = [
         (summary.rescued > 0).then(|| tr("safety-rescued").with("n", summary.rescued)),
+        (summary.blocked > 0).then(|| tr("safety-blocked").with("n", summary.blocked)),
         (summary.deleted > 0).then(|| tr("safety-deleted").with("n", summary.deleted)),
         services.planner.free().map(|free| tr("safety-free").with("free", size(free))),
     ];

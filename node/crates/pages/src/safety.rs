@@ -163,7 +163,11 @@ pub(super) fn restoring_state() -> StateView {
 
 /// The label of a video without any copy.
 pub(super) fn lost_state(assessment: &Assessment) -> StateView {
-    StateView::of(if assessment.is_deleted { "deleted" } else { "lost" })
+    StateView::of(match assessment.is_deleted {
+        true if assessment.blocked_since.is_some() => "blocked",
+        true => "deleted",
+        false => "lost",
+    })
 }
 
 /// The copies of the version of a video that is in the greatest danger, or the cause of its loss.
@@ -172,6 +176,7 @@ pub(super) fn copies_text(copy_service: &Copies, name_service: &Names, assessmen
     let names =
         |nodes: &[NodeId]| nodes.iter().map(|node| name_service.node(node)).collect::<Vec<_>>().join(", ");
     let plain = match (copies.holders.len(), copies.former_holders.as_slice()) {
+        (0, _) if assessment.blocked_since.is_some() => tr("copy-blocked"),
         (0, _) if assessment.is_deleted => tr("safety-copies-deleted"),
         (0, _) if !copies.deleted_by.is_empty() => {
             let members: Vec<_> = copies.deleted_by.iter().map(|(_, node)| *node).collect();

@@ -48,7 +48,12 @@ pub(crate) async fn create(
     let action = serde_json::from_value::<BulkAction>(fields.first("do").into()).map_err(|_| {
         ApiError::bad("bad-change", "`do` must be keep, delete, hide, tag, list, move or export.")
     })?;
-    let new = NewSelection { action, videos: fields.all("video"), search: fields.all("search").pop() };
+    let new = NewSelection {
+        action,
+        videos: fields.all("video"),
+        search: fields.all("search").pop(),
+        blocked: !fields.first("blocked").is_empty(),
+    };
     let selection = bulk::preview(&bulk, &auth.who(&headers), new, referring_page(&headers)).await?;
     redirect(&path(&selection.id))
 }
@@ -125,7 +130,7 @@ fn path(id: &str) -> String {
 }
 
 /// The path of the page that sent a form, or else the home page.
-fn referring_page(headers: &HeaderMap) -> String {
+pub(super) fn referring_page(headers: &HeaderMap) -> String {
     let url = headers.get(header::REFERER).and_then(|value| Url::parse(value.to_str().ok()?).ok());
     local(url.as_ref().map(|url| &url[Position::BeforePath..Position::AfterQuery])).to_owned()
 }

@@ -331,7 +331,8 @@ pub(super) async fn audience(
             changes.push((ONLY_ME.to_owned(), tr("audience-limit").into()));
         }
         let joined = services.memberships.joined_groups().await;
-        for view in joined.iter().filter(|view| !groups.contains(&view.id)) {
+        for view in joined.iter().filter(|view| !groups.contains(&view.id) && !video.is_rejected_in(&view.id))
+        {
             let label = if view.group.public { tr("audience-add-public") } else { tr("audience-add") };
             changes.push((view.id.to_string(), label.with("name", &view.name).into()));
         }
@@ -443,7 +444,7 @@ fn videos_of_others(
     }
 }
 
-fn offered(video: &VisibleVideo) -> OfferedVideo {
+pub(super) fn offered(video: &VisibleVideo) -> OfferedVideo {
     OfferedVideo {
         id: video.id.to_string(),
         href: watch_path(video),

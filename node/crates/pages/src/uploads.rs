@@ -308,6 +308,10 @@ pub(crate) fn upload_row(
         href = Some(watch_path(&video));
         status = StateView::of(video.state.name());
         detail = reason_text(video.code, video.reason.as_ref()).unwrap_or_default();
+        if let Some(exclusion) = video.exclusions.iter().find(|exclusion| exclusion.stays_at_home) {
+            let reason = reason_text(Some(exclusion.hold.code), Some(&exclusion.hold.reason));
+            detail = tr("upload-stays-at-home").with("reason", reason.unwrap_or_default()).into();
+        }
         moves = !video.state.ended();
     }
     let edits = uploads.is_editable(&one.row).unwrap_or(false);

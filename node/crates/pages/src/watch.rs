@@ -100,6 +100,7 @@ use crate::{
     watch_path,
 };
 
+mod blocks;
 mod copies;
 mod files;
 mod first;
@@ -129,6 +130,7 @@ horahora_web_services::services! {
         video_links: Service<VideoLinks>,
         videos: Service<Videos>,
         visibility: Service<VisibilityRules>,
+        block_notice: blocks::BlockNotice,
         frames: Frames,
         other_videos: OtherVideos,
         risk_notice: RiskNotice,
@@ -169,6 +171,7 @@ pub(crate) async fn watch(
     let mut page =
         WatchPage { other_copy, ..watch_page(&services.video_presentation, &row, &headers).await? };
     risk::add(&services.risk_notice, viewer, &row, &mut page).await?;
+    blocks::add(&services.block_notice, viewer, &row, &mut page)?;
     page.versions = crate::file_versions::notes(&services.file_versions, viewer, &row)?;
     next::add_list(&services.other_videos, &queue, &row, viewer, &mut page).await?;
     if view.fragment.is_none() {

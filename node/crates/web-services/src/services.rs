@@ -5,6 +5,7 @@
 pub mod approvals;
 pub mod archiving;
 pub(crate) mod blob_index;
+pub mod blocks;
 pub mod browsing;
 pub mod budgets;
 pub mod bulk;

@@ -194,7 +194,7 @@ async fn a_removed_member_keeps_and_controls_the_videos_that_its_group_has_not_r
         barn.cli_json(&["delete", &deleted.id, "--yes", "--force"]).await.unwrap();
     }
     assert!(
-        output(&barn, &["audience", &received.id, "--household"]).await.contains("could not withdraw it")
+        output(&barn, &["audience", &received.id, "--household"]).await.contains("could not unshare it")
     );
 
     barn.stop().await.unwrap();
@@ -216,7 +216,7 @@ async fn a_removed_member_keeps_and_controls_the_videos_that_its_group_has_not_r
     received.until(&attic, "visibility", "public").await;
     barn.cli_json(&["audience", &received.id, "--group", "Public"]).await.unwrap();
     let text = output(&barn, &["audience", &received.id, "--household"]).await;
-    assert!(text.contains("Only your household") && text.contains("is taken back"), "{text}");
+    assert!(text.contains("Only your household") && text.contains("is unshared"), "{text}");
     // The admins govern a public group, so a deletion there waits for their consent.
     for line in ["barn deleted the last copy", "Deleted on purpose and not counted: 1 video"] {
         attic.until(line, async || Ok(output(&attic, &["safety"]).await.contains(line))).await.unwrap();

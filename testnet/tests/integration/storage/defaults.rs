@@ -85,7 +85,7 @@ async fn take_back_by_both(kind: &str) {
     assert!(listed["id"] == VIDEO && listed["has_link"] == true && listed["kept"] == false, "{listed}");
     let admin = Browser::admin(requester).await;
     assert!(admin.get("/overview").await.html().await.contains("Personal videos in groups"));
-    assert!(admin.get("/people").await.html().await.contains("after you withdraw your link"));
+    assert!(admin.get("/people").await.html().await.contains("after you unshare your link"));
     // The command waits until the records of earlier videos are complete.
     downloader.cli_json(&["group", "add-videos", GROUP]).await.unwrap();
     assert_eq!(downloader.get_as_admin("/api/v1/sharing").await.unwrap()["shared_by_default"], json!([]));

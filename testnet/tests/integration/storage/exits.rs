@@ -205,7 +205,7 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
         assert!(!gets(&viewer, &stored(&node).await[title]).await);
         assert_eq!(visibility(&node, video).await, "group");
         assert!(
-            Browser::admin(&node).await.get("/overview").await.html().await.contains("Videos to take back")
+            Browser::admin(&node).await.get("/overview").await.html().await.contains("Videos to unshare")
         );
         folder_action(&node, answer, &private).await;
         assert_eq!(visibility(&node, video).await, expected);
@@ -213,7 +213,7 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
         assert!(!output(&node, &["folders"]).await.contains("Still shared"));
     }
     let refusal = node.cli_json(&["folders", "take-back", private.to_str().unwrap()]).await.unwrap_err();
-    assert!(refusal.to_string().contains("Nothing was taken back"), "{refusal}");
+    assert!(refusal.to_string().contains("Nothing was unshared"), "{refusal}");
     // A move to another disk is a copy, and a scan may see both files.
     let later = id_of(&node, "later").await;
     fs::copy(share.join("later.mp4"), private.join("later.mp4")).unwrap();

@@ -142,7 +142,7 @@ async fn joining_on_a_page_keeps_new_files_in_the_household() {
         .unwrap();
     let printed = output(&node, &["audience", &wedding, "--household"]).await;
     assert!(
-        printed.contains("could not withdraw it") && !printed.contains("Only your household"),
+        printed.contains("could not unshare it") && !printed.contains("Only your household"),
         "{printed}"
     );
 }

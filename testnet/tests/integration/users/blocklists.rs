@@ -106,7 +106,7 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     becomes(barn, VIDEO, StatusCode::FORBIDDEN).await;
     let page = Browser::visitor(barn).get("/watch/niconico%3Asm1").await.html().await;
     assert!(
-        page.contains("Hidden by the moderators of attic") && page.contains("its author asked"),
+        page.contains("Blocked by the moderators of attic") && page.contains("its author asked"),
         "{page}"
     );
     let moderator = Browser::invited(barn, "mod", "moderator").await;
@@ -159,7 +159,7 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     shows(barn, &[]).await;
     assert_eq!(shown(cellar).await, ["buy this"]);
     let gone = barn.get_as_admin(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["gone"].clone();
-    assert_eq!(gone, "Hidden by the moderators of attic, whose blocklist this node trusts: spam");
+    assert_eq!(gone, "Blocked by the moderators of attic, whose blocklist this node trusts: spam");
     assert_eq!(barn.get_as_admin(&format!("{OTHER}/comments")).await.unwrap()["count"], 0);
     decide(attic, "person", user.as_str().unwrap(), "lift", "").await;
     shows(barn, &["buy this"]).await;

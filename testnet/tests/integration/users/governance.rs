@@ -100,10 +100,10 @@ async fn takedown_applies_on_all_members_until_an_admin_lifts_it() {
     assert_eq!(Browser::visitor(&attic).get(VIDEO).await.status(), StatusCode::OK);
     decide(&cellar, "lift", true).await;
 
-    let admin = Browser::admin(&attic).await;
-    let page = admin.get("/watch/niconico%3Asm1").await.html().await;
+    let moderator = Browser::invited(&attic, "mod", "moderator").await;
+    let page = moderator.get("/watch/niconico%3Asm1").await.html().await;
     assert!(page.contains("Also apply on the members of Keepers"), "{page}");
-    admin
+    moderator
         .form("/watch/niconico%3Asm1/hide", &[("do", "take-down"), ("reason", "a letter"), ("tell", "1")])
         .await;
     for node in [&barn, &cellar] {
@@ -118,12 +118,12 @@ async fn takedown_applies_on_all_members_until_an_admin_lifts_it() {
     barn.post("/api/v1/verify", &json!({})).await.unwrap().error_for_status().unwrap();
     barn.restart().await.unwrap();
     let overview = async |node: &Node| Browser::admin(node).await.get("/overview").await.html().await;
-    let notice = "takedowns by the admins of Keepers: 1";
+    let notice = "blocks by the admins of Keepers: 1";
     let page = overview(&barn).await;
     assert!(page.contains(notice) && page.contains("They apply on this node"), "{page}");
     assert!(!overview(&attic).await.contains(notice));
     let page = Browser::visitor(&barn).get("/watch/niconico%3Asm1").await.html().await;
-    assert!(page.contains("Hidden by the admins of Keepers: a letter"), "{page}");
+    assert!(page.contains("Blocked by the admins of Keepers: a letter"), "{page}");
 
     cellar.cli_json(&["group", "policy", GROUP, "--apply-takedowns", "no"]).await.unwrap();
     assert_eq!(Browser::visitor(&cellar).get(VIDEO).await.status(), StatusCode::OK);

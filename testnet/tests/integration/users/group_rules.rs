@@ -180,5 +180,5 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
     assert_eq!(Browser::visitor(barn).get(VIDEO).await.status(), StatusCode::FORBIDDEN);
     assert_eq!(Browser::visitor(attic).get(VIDEO).await.status(), StatusCode::OK, "hidden here alone");
     let log = barn.get_as_admin("/api/v1/audit").await.unwrap()["items"][0]["what"].clone();
-    assert_eq!(log, "hid 2 videos: both");
+    assert_eq!(log, "blocked 2 videos for viewers: both");
 }

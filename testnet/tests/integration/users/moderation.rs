@@ -60,11 +60,11 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
     }
     node.until("it is not counted either", async || Ok(total(&nobody).await == 1)).await.unwrap();
     let page = moderator.get(PAGE).await.html().await;
-    assert!(page.contains("Hidden by mod."), "{page}");
+    assert!(page.contains("Blocked by mod."), "{page}");
     assert!(page.contains("Visible to: Only moderators") && !page.contains("Anybody who knows"), "{page}");
     assert!(page.contains("The mark hides nothing on this node"), "{page}");
     let results = moderator.get("/search?q=Kettle").await.html().await;
-    assert_eq!(results.matches("restricted\">Hidden<").count(), 1, "{results}");
+    assert_eq!(results.matches("restricted\">Blocked<").count(), 1, "{results}");
     assert_eq!(moderator.get(&mpd).await.status(), StatusCode::OK);
 
     // A comment by another user is also hidden, and a user is locked.
@@ -88,7 +88,7 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
         [
             "showed Kettle Symphony (niconico:sm1) again",
             "hid a comment by ada on Kettle Minor: spam",
-            "hid Kettle Symphony (niconico:sm1): its author <b>asked</b>",
+            "blocked Kettle Symphony (niconico:sm1) for viewers: its author <b>asked</b>",
         ]
     );
     assert!(words.contains(&"created or revoked an invitation"), "{words:?}");

@@ -65,7 +65,9 @@ pub struct Standing {
     pub by: String,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Judged {
-    pub(crate) subjects: u64,
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Judged {
+    pub subjects: u64,
+    pub still_shown: u64,
+    pub may_block: bool,
 }

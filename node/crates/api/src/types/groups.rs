@@ -182,6 +182,9 @@ pub struct Brought {
     pub kept_subscriptions: u64,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(default)]
+    pub rejected: Vec<NamedVideo>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     pub personal: Vec<NamedVideo>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(default)]

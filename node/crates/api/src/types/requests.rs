@@ -172,6 +172,8 @@ pub struct Counts {
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct RequestedVideo {
     #[serde(default)]
+    pub rejection: Option<String>,
+    #[serde(default)]
     pub visibility: String,
     pub id: String,
     pub title: String,

@@ -196,4 +196,8 @@ pub struct Audience {
     pub in_former_group: bool,
     #[serde(default)]
     pub limited: bool,
+    #[serde(default)]
+    pub blocked: bool,
+    #[serde(default)]
+    pub rejections: Vec<super::blocks::Rejection>,
 }

@@ -14,7 +14,7 @@ use horahora_storage::{
 use horahora_system::clock;
 
 use super::{
-    Assessment, Pending, PendingTotals, Safety, SafetyState, VersionCopies,
+    Assessment, Pending, PendingTotals, Safety, SafetyState, VersionCopies, blocked,
     pending::{PendingCounter, has_open_import},
     undecided, unshared,
 };
@@ -50,6 +50,10 @@ pub struct Summary {
     pub only_encrypted_at: BTreeMap<NodeId, u64>,
     /// Number of videos whose last copy was deleted on purpose.
     pub deleted: u64,
+    /// Number of videos that all their groups have blocked.
+    pub blocked: u64,
+    /// Number of those whose space the node offers to free, and their size in bytes.
+    pub freeable: (u64, u64),
     /// Number of videos in the groups of this node, without those that were deleted on purpose.
     pub in_groups: u64,
     /// Number of these with a version that exactly one member provides.
@@ -177,6 +181,10 @@ impl Summary {
         if !assessment.is_ours {
             return;
         }
+        if assessment.blocked_since.is_some() {
+            self.blocked += 1;
+            return;
+        }
         if assessment.is_deleted {
             self.deleted += 1;
             return;
@@ -267,6 +275,9 @@ pub(super) fn count(
                 pending.totals.add(Pending::Searched, 1, &[], 0);
             } else if let Some(assessment) = assessment {
                 summary.add(&video, &assessment);
+                if let Some(bytes) = blocked::freeable_bytes(&safety.catalogue, &video, &assessment)? {
+                    summary.freeable = (summary.freeable.0 + 1, summary.freeable.1 + bytes);
+                }
                 summary.add_volunteers(&assessment, &safety.catalogue.volunteers);
                 if let Some(copies) =
                     census.shared_copies(&video, &assessment)?.filter(|_| !assessment.is_deleted)

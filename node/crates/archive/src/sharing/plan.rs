@@ -6,7 +6,9 @@ use horahora_ledger::{
     apply::requests::{is_local, options_of},
     catalogue::Transaction,
 };
-use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
+use horahora_protocol::{
+    Cid, VideoId, approval::Step, belonging::Belonging, group::GroupId, request::RequestStatus,
+};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{DROPPED, RequestRow, State, VideoRow},
@@ -41,6 +43,8 @@ pub struct Added {
     pub videos: usize,
     /// Number of follows and open requests that move to the group.
     pub requests: usize,
+    /// The videos that the group has rejected. It hides them, and the household keeps them.
+    pub rejected: Vec<VideoId>,
     /// The personal videos that move through a confirmation.
     pub personal: Vec<VideoId>,
     /// The personal videos that stay.
@@ -124,6 +128,11 @@ impl Plan<'_> {
         if let Some(consent) = consent
             && sharing.enter(&id, self.group, consent, &mut tx)?
         {
+            let belonging = sharing.catalogue.approvals().belonging(&tx, Step::Show, &self.group, video)?;
+            if matches!(belonging, Belonging::Rejected(_)) {
+                self.added.rejected.push(id);
+                return tx.commit();
+            }
             let is_new =
                 video.manifest.is_some() && !sharing.catalogue.captures.has_in(video, &self.group, &tx)?;
             self.added.videos += usize::from(is_new);

@@ -75,7 +75,7 @@ fn changes<'a>(store: &Store, view: &'a View) -> Result<Vec<(Timestamp, Change<'
             Fact::Rule { node, role, .. } => {
                 all.push((at, Change::Member(*node, *role >= Some(Role::Member))))
             }
-            // Of concurrent changes, the one in effect counts, or else the strictest.
+            // Among concurrent changes, the one in effect counts, or else the strictest.
             Fact::Rules { number, rules: new } => {
                 let is_current = (*number, new) == (view.group.rules_number, &view.group.rules);
                 let rank = (is_current, new.show, new.approve, new.further);

@@ -50,6 +50,8 @@ pub(super) struct Facts {
     pub(super) findings: Vec<Finding>,
     /// The things to do about the disk space of groups.
     pub(super) space: Vec<Todo>,
+    /// The number of blocked videos whose space can be freed, and their size in bytes.
+    pub(super) freeable: (u64, u64),
     /// The changed files that wait for a confirmation.
     pub(super) versions: Vec<Todo>,
     /// The offers to take over a silent source.
@@ -139,6 +141,16 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
             tr("todo-no-friend"),
             "remedy-create-group",
             link("group-invite", "/groups/invite"),
+        );
+    }
+    if let (true, (videos @ 1.., bytes)) = (facts.is_admin, facts.freeable) {
+        let title = tr("free-blocked-count").with("n", videos).with("size", size(bytes));
+        let fields = vec![("do", "delete".to_owned()), ("blocked", "yes".to_owned())];
+        add(
+            Urgency::Advice,
+            title,
+            "free-blocked-why",
+            Action { fields, ..link("free-blocked-go", "/selection") },
         );
     }
     todos.extend(facts.space.iter().cloned());

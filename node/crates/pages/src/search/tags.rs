@@ -1,5 +1,6 @@
 //! The page of a tag, which is a search for only that tag, and its videos as a list.
 
+use horahora_protocol::approval::Subject;
 use horahora_search::{
     Sort,
     query::{self, In, Part},
@@ -12,12 +13,13 @@ use url::form_urlencoded::Serializer;
 
 use crate::watch::queue::{Queue, shuffled};
 
-/// Adds the related tags and the links that play the results, if the search is for one tag.
+/// Adds the related tags and the links that play or block the results, if the search is for one tag.
 pub(super) fn add(page: &mut SearchPage, query: &SearchQuery) {
     let parts = query::parse(&query.text);
     let ([Part { not: false, field: In::Tag, text: tag }], 0) = (parts.as_slice(), query.filters()) else {
         return;
     };
+    page.block = page.frame.blocks_in_groups.then(|| crate::blocks::form_path(&Subject::tag(tag), None));
     page.related_tags =
         page.results.filters.tags.iter().filter(|other| fold(other) != fold(tag)).cloned().collect();
     let parameters = parameters(tag, query.sort);

@@ -57,7 +57,8 @@ pub(super) async fn confirmation(
         ..ConfirmationPage::default()
     };
     if preview.beyond_limit > 0 {
-        page.warnings.push(tr("bulk-beyond-limit").with("n", preview.beyond_limit).into());
+        let text = if preview.frees_blocked { tr("free-blocked-further") } else { tr("bulk-beyond-limit") };
+        page.warnings.push(text.with("n", preview.beyond_limit).into());
     }
     let (button, consequence, unaffected) = texts(selection.action);
     (page.button, page.consequence) = (tr(button).into(), tr(consequence).into());
@@ -70,6 +71,10 @@ pub(super) async fn confirmation(
         BulkAction::Tag => page.needs_tags = true,
         BulkAction::Delete => {
             page.needs_reason = true;
+            if preview.frees_blocked {
+                (page.consequence, page.reason) =
+                    (tr("free-blocked-about").into(), tr("free-blocked-reason").into());
+            }
             if preview.last_copies > 0 {
                 page.warnings.push(tr("bulk-last-copies").with("n", preview.last_copies).into());
                 page.boxes.push(("last_copies", tr("bulk-box-last-copies").into()));
@@ -152,6 +157,9 @@ pub(super) fn progress(
     notes.extend(proof.map(|proof| proof_text(proof).into()));
     if progress.freed_bytes > 0 {
         notes.push(tr("bulk-freed").with("size", size(progress.freed_bytes)).into());
+    }
+    if selection.preview.frees_blocked && selection.preview.beyond_limit > 0 {
+        notes.push(tr("free-blocked-further").with("n", selection.preview.beyond_limit).into());
     }
     if selection.action == BulkAction::Keep && done > 0 {
         notes.push(tr("bulk-keep-about").into());

@@ -47,7 +47,9 @@ pub(super) async fn add(
     let safety = assessment.state();
     let copies = copies_text(&services.copies, &services.names, &assessment);
     let has_plain_copy = assessment.versions.iter().any(|copies| !copies.holders.is_empty());
-    if safety != SafetyState::Lost {
+    if assessment.blocked_since.is_some() {
+        page.state = StateView::of("blocked");
+    } else if safety != SafetyState::Lost {
         page.safety = viewer.is(Rank::Admin).then(|| StateView::of(safety.name()));
     } else if video.state.ended() {
         page.state = lost_state(&assessment);

@@ -27,8 +27,19 @@ impl VideoRecords {
         Self { catalogue: catalogue.clone() }
     }
 
-    /// Groups in which a video is archived or wanted. A withheld version does not have those of the other versions.
+    /// Groups in which a video is archived or wanted. Those that reject it are left out, unless the video has no other audience.
     pub fn groups(&self, video: &VisibleVideo) -> Result<Vec<GroupId>, StoreError> {
+        let all = self.all_groups(video)?;
+        let open: Vec<_> = all.iter().copied().filter(|group| !video.is_rejected_in(group)).collect();
+        Ok(match (open.is_empty(), video.stays_at_home()) {
+            (false, _) => open,
+            (true, true) => vec![self.catalogue.groups().local()],
+            (true, false) => all,
+        })
+    }
+
+    /// A withheld version does not have the groups of the other versions.
+    fn all_groups(&self, video: &VisibleVideo) -> Result<Vec<GroupId>, StoreError> {
         let captures = &self.catalogue.captures;
         match &video.capture {
             Some(shown) if captures.file_versions().is_withheld(&video.id, shown)? => {
@@ -51,7 +62,12 @@ impl VideoRecords {
 
     /// The widest audience of a video.
     pub fn visibility(&self, video: &VisibleVideo) -> Result<Visibility, StoreError> {
-        self.catalogue.visibility(video)
+        let of_all = self.catalogue.visibility(video)?;
+        if video.exclusions.is_empty() {
+            return Ok(of_all);
+        }
+        // The household can be wider than a private group, whose rejection must not widen the audience.
+        Ok(self.catalogue.visibility_in(&video.id, &self.groups(video)?)?.max(of_all))
     }
 
     pub fn corrected_tags(&self, video: &VisibleVideo, tags: &[String]) -> Result<Vec<String>, StoreError> {

@@ -231,7 +231,7 @@ impl VisibilityRules {
             return Ok(Some(back));
         }
         if source_rules::withheld(&self.catalogue, video)?.is_some() {
-            let reason = "The group has hidden, rejected or taken down this video.".to_owned();
+            let reason = "The group has blocked or rejected this video.".to_owned();
             return Ok(Some(HiddenReason::Unseen(ApprovalHold { code: Code::Disapproved, reason })));
         }
         let approvals = self.catalogue.approvals();

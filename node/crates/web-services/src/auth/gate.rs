@@ -210,7 +210,11 @@ fn hidden_here(state: &Arc<AppState>, request: &Request, back: &HiddenReason) ->
         HiddenReason::Unseen(hold) => (
             StatusCode::FORBIDDEN,
             "not-shown-yet",
-            tr("message-unseen"),
+            if hold.code == horahora_storage::tables::Code::Disapproved {
+                tr("message-blocked")
+            } else {
+                tr("message-unseen")
+            },
             reason_text(Some(hold.code), Some(&hold.reason)).unwrap_or_default(),
         ),
     };

@@ -1,18 +1,19 @@
 //! Approval of videos, creators and tags for a group.
 
 use horahora_archive::requests::{Filter, Requests, ruling};
+use horahora_ledger::{catalogue::Catalogue, groups::View};
 use horahora_protocol::{
-    approval::{Ruling, Step, Subject, Verdict},
+    approval::{GroupBlock, Reach, Ruling, Step, Subject, Verdict},
     copying::{Exception, NoException},
-    group::GroupId,
     limits,
 };
-use horahora_system::boxed;
+use horahora_system::{boxed, tasks::spawn_blocking};
 use horahora_user_actions::services::names::Names;
 use horahora_web::tr;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
+use super::blocks::{admins_only, survey};
 use crate::{
     auth::audit::{ActionText, why},
     error::ApiError,
@@ -77,73 +78,114 @@ pub struct Judgement {
     #[serde(default)]
     #[schema(value_type = schemas::Step)]
     pub step: String,
+    #[serde(default)]
+    pub earlier: bool,
 }
 
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreatorName {
     pub site: String,
     pub id: String,
 }
 
+impl CreatorName {
+    /// Parses `site/id`.
+    pub fn of(text: &str) -> Option<Self> {
+        text.split_once('/').map(|(site, id)| Self { site: site.to_owned(), id: id.to_owned() })
+    }
+}
+
+/// The result of a judgement.
+#[derive(Debug)]
+pub struct Judged {
+    pub subjects: usize,
+    /// Number of the videos that the group still shows after a rejection.
+    pub still_shown: u64,
+    /// Whether this node is an admin of the group, and can block them.
+    pub may_block: bool,
+    pub done: ActionText,
+}
+
 /// Publishes approvals and refusals.
 #[derive(Debug, Clone)]
 pub struct Approvals {
+    catalogue: Catalogue,
     requests: Requests,
     names: Names,
 }
 
 impl Approvals {
     pub fn new(parts: &NodeParts, names: &Names) -> Self {
-        Self { requests: parts.requests.clone(), names: names.clone() }
+        Self { catalogue: parts.catalogue.clone(), requests: parts.requests.clone(), names: names.clone() }
     }
 
     #[boxed]
-    pub async fn judge(
-        &self,
-        group: &GroupId,
-        judgement: Judgement,
-    ) -> Result<(usize, ActionText), ApiError> {
+    pub async fn judge(&self, view: &View, judgement: Judgement) -> Result<Judged, ApiError> {
         let Some(ruling) = ruling(&judgement.ruling) else {
             return Err(ApiError::bad("bad-verdict", "`ruling` must be approved, refused or open."));
         };
-        let mut subjects = Vec::new();
-        for id in &judgement.videos {
-            let id = id
-                .parse()
-                .map_err(|error| ApiError::bad("bad-verdict", format!("{id} is not a video ID: {error}.")))?;
-            subjects.push(Subject::Video(id));
-        }
-        let creators =
-            judgement.creators.into_iter().map(|CreatorName { site, id }| Subject::Creator { site, id });
-        subjects.extend(creators);
-        subjects.extend(judgement.tags.iter().map(|tag| Subject::tag(tag)));
-        let count = subjects.len();
+        let subjects = subjects(&judgement.videos, &judgement.creators, &judgement.tags)?;
         let (reason, step) = (judgement.reason.trim().to_owned(), step(&judgement.step)?);
-        let key = match ruling {
-            Ruling::Approved => "did-approve",
-            Ruling::Refused => "did-refuse",
-            Ruling::Open => "did-reopen",
+        let (group, may_block) = (view.id, self.catalogue.approvals().may_block(&view.id));
+        let key = match (ruling, judgement.earlier) {
+            (Ruling::Approved, false) => "did-approve",
+            (Ruling::Refused, false) => "did-refuse",
+            (Ruling::Open, false) => "did-reopen",
+            (Ruling::Refused, true) if may_block => "did-refuse-earlier",
+            (Ruling::Refused, true) => return Err(admins_only(view)),
+            (_, true) => return Err(ApiError::bad("bad-verdict", "`earlier` needs the ruling refused.")),
         };
         let done = ActionText::new(|| {
-            tr(key).with("what", self.describe_subjects(&subjects)).with("why", why(&reason))
+            tr(key).with("what", describe_subjects(&self.names, &subjects)).with("why", why(&reason))
         });
-        self.requests.judge(*group, Verdict { v: 1, subjects, ruling, reason, step }).await?;
-        Ok((count, done))
-    }
-
-    fn describe_subjects(&self, subjects: &[Subject]) -> String {
-        let name = |subject: &Subject| match subject {
-            Subject::Video(id) => self.names.video(id),
-            Subject::Creator { site, id } => format!("{site}/{id}"),
-            Subject::Tag(tag) => format!("#{tag}"),
-        };
-        let names: Vec<_> = subjects.iter().take(NAMED).map(name).collect();
-        let names = names.join(", ");
-        match subjects.len().saturating_sub(NAMED) {
-            0 => names,
-            more => tr("did-more").with("names", names).with("n", more as u64).to_string(),
+        let mut judged = Judged { subjects: subjects.len(), still_shown: 0, may_block, done };
+        if judgement.earlier {
+            let block = GroupBlock { v: 1, subjects, reason, reach: Reach::Everywhere, covers_earlier: true };
+            self.requests.block(group, block).await?;
+            return Ok(judged);
         }
+        self.requests
+            .judge(group, Verdict { v: 1, subjects: subjects.clone(), ruling, reason, step })
+            .await?;
+        if ruling == Ruling::Refused {
+            let catalogue = self.catalogue.clone();
+            let shown = spawn_blocking(move || survey::shown(&catalogue, &group, &subjects));
+            judged.still_shown = shown.await.map_err(ApiError::ours)??;
+        }
+        Ok(judged)
+    }
+}
+
+pub(super) fn subjects(
+    videos: &[String],
+    creators: &[CreatorName],
+    tags: &[String],
+) -> Result<Vec<Subject>, ApiError> {
+    let mut subjects = Vec::new();
+    for id in videos {
+        let id = id
+            .parse()
+            .map_err(|error| ApiError::bad("bad-verdict", format!("{id} is not a video ID: {error}.")))?;
+        subjects.push(Subject::Video(id));
+    }
+    subjects.extend(creators.iter().cloned().map(|CreatorName { site, id }| Subject::Creator { site, id }));
+    subjects.extend(tags.iter().map(|tag| Subject::tag(tag)));
+    Ok(subjects)
+}
+
+/// The first subjects, for the moderation log.
+pub(super) fn describe_subjects(names: &Names, subjects: &[Subject]) -> String {
+    let name = |subject: &Subject| match subject {
+        Subject::Video(id) => names.video(id),
+        Subject::Creator { site, id } => format!("{site}/{id}"),
+        Subject::Tag(tag) => format!("#{tag}"),
+    };
+    let names: Vec<_> = subjects.iter().take(NAMED).map(name).collect();
+    let names = names.join(", ");
+    match subjects.len().saturating_sub(NAMED) {
+        0 => names,
+        more => tr("did-more").with("names", names).with("n", more as u64).to_string(),
     }
 }
 

@@ -7,13 +7,14 @@ use data_encoding::HEXLOWER;
 use horahora_archive::{
     audience::{Audience, Protection},
     deletion::Gate,
-    safety::Safety,
+    safety::{Safety, blocked},
 };
 use horahora_protocol::{Cid, VideoId};
 use horahora_search::Page;
 use horahora_storage::tables::VideoRow;
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
 use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use horahora_web::tr;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
@@ -51,6 +52,8 @@ pub struct NewSelection {
     pub videos: Vec<String>,
     #[serde(default)]
     pub search: Option<String>,
+    #[serde(default)]
+    pub blocked: bool,
 }
 
 crate::services! {
@@ -85,18 +88,17 @@ pub async fn preview(
         caller.account()?;
     }
     let (viewer, owner) = (who.viewer(), who.person.as_ref().map(|user| user.id));
-    let (ids, beyond_limit) = match &new.search {
-        Some(search) => {
-            let (query, page) = (SearchQuery::read_selection(search)?, Page { skip: 0, limit: MAX_VIDEOS });
-            let found = bulk.browsing.find(&query, viewer, owner.as_ref(), page).await?;
-            (found.ids, found.total.saturating_sub(MAX_VIDEOS as u64))
+    let (ids, beyond_limit) = match new.blocked {
+        true if action != BulkAction::Delete => {
+            return Err(ApiError::bad("bad-selection", "`blocked` needs the action delete."));
         }
-        None if new.videos.len() > MAX_VIDEOS => return Err(bad_selection()),
-        None => (new.videos.iter().filter_map(|id| id.parse::<VideoId>().ok()).collect(), 0),
+        true => freeable(bulk).await?,
+        false => selected(bulk, caller, &new.videos, new.search.as_deref()).await?,
     };
     let shared = bulk.clone();
     let preview = spawn_blocking(move || examine(&shared, viewer, action, &ids));
-    let preview = Preview { beyond_limit, ..preview.await.map_err(ApiError::ours)?? };
+    let preview =
+        Preview { beyond_limit, frees_blocked: new.blocked, ..preview.await.map_err(ApiError::ours)?? };
     if preview.videos.is_empty() {
         return Err(bad_selection());
     }
@@ -111,6 +113,41 @@ pub async fn preview(
         stop: CancellationToken::new(),
         progress: Mutex::default(),
     })
+}
+
+/// The ticked videos, or else the first results of a search with the number of its further ones.
+///
+/// # Errors
+/// If the search is invalid, or too many videos are ticked.
+#[boxed]
+pub async fn selected(
+    bulk: &Bulk,
+    caller: &Caller,
+    videos: &[String],
+    search: Option<&str>,
+) -> Result<(Vec<VideoId>, u64), ApiError> {
+    match search {
+        Some(search) => {
+            let (query, page) = (SearchQuery::read_selection(search)?, Page { skip: 0, limit: MAX_VIDEOS });
+            let owner = caller.person.as_ref().map(|user| user.id);
+            let found = bulk.browsing.find(&query, caller.viewer(), owner.as_ref(), page).await?;
+            Ok((found.ids, found.total.saturating_sub(MAX_VIDEOS as u64)))
+        }
+        None if videos.len() > MAX_VIDEOS => Err(bad_selection()),
+        None => Ok((videos.iter().filter_map(|id| id.parse().ok()).collect(), 0)),
+    }
+}
+
+/// The first blocked videos whose space can be freed, and the number of the others.
+async fn freeable(bulk: &Bulk) -> Result<(Vec<VideoId>, u64), ApiError> {
+    let safety = bulk.safety.clone();
+    let mut ids = spawn_blocking(move || blocked::all_freeable(&safety)).await.map_err(ApiError::ours)??;
+    if ids.is_empty() {
+        let text = tr("free-blocked-none");
+        return Err(ApiError::new(StatusCode::CONFLICT, "nothing-to-free", text.to_string()).with_text(text));
+    }
+    let further = ids.split_off(MAX_VIDEOS.min(ids.len()));
+    Ok((ids, further.len() as u64))
 }
 
 /// A selection of the sender.

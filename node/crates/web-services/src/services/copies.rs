@@ -168,6 +168,9 @@ impl Copies {
         let (Some(found), Some(plan)) = (self.safety.assess(row)?, self.planner.plan(row)?) else {
             return Ok(tr("copy-free"));
         };
+        if found.blocked_since.is_some() {
+            return Ok(tr("copy-blocked"));
+        }
         if found.is_leftover() {
             return Ok(tr("copy-leftover"));
         }

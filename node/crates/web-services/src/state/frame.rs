@@ -80,6 +80,7 @@ pub fn page_frame(frames: &Frames, headers: &HeaderMap) -> Frame {
         logged_in: who.rank >= Some(Rank::Admin),
         asks: who.rank >= Some(Rank::Trusted),
         decides: who.rank >= Some(Rank::Moderator),
+        blocks_in_groups: who.rank >= Some(Rank::Admin) && administers_a_group(frames),
         known: who.rank.is_some(),
         may_need_password: who.rank.is_some()
             && who.person.is_none()
@@ -91,6 +92,11 @@ pub fn page_frame(frames: &Frames, headers: &HeaderMap) -> Frame {
         query: String::new(),
         tools: if frames.tools.now().is_some() { vec![] } else { tools.collect() },
     }
+}
+
+fn administers_a_group(frames: &Frames) -> bool {
+    let (own, me) = ([frames.feeds.home(), frames.groups.local()], frames.groups.me());
+    frames.groups.any(|view| !own.contains(&view.id) && view.admins().any(|admin| *admin == me))
 }
 
 /// Name of the group in the footer: the one joined first. Empty if the node joined none.

@@ -42,7 +42,7 @@ impl BulkAction {
     }
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum BulkState {
     #[default]
@@ -98,6 +98,8 @@ pub struct Preview {
     pub bytes: u64,
     /// Number of results of the search beyond the limit.
     pub beyond_limit: u64,
+    /// Whether the videos were selected because their groups have blocked them.
+    pub frees_blocked: bool,
     /// Number of videos to which the action does not apply.
     pub unaffected: u64,
     /// Number of videos with a version that no other connected member has.

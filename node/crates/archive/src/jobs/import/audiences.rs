@@ -78,7 +78,7 @@ impl FolderAudiences {
         }
         Err(Failure::new(
             Code::NoHolder,
-            "This node was restored, and has not reached a member of the group since. The import continues when it has, so that videos that you took back are not shared again. To store the files now, import them for the household.",
+            "This node was restored, and has not reached a member of the group since. The import continues when it has, so that videos that you unshared are not shared again. To store the files now, import them for the household.",
         ))
     }
 

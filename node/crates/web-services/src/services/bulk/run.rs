@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use horahora_accounts::{Accounts, ListChange};
-use horahora_archive::deletion::{Cause, Clearance, DeleteError, Gate};
+use horahora_archive::{
+    deletion::{Cause, Clearance, DeleteError, Gate},
+    safety::blocked,
+};
 use horahora_net::FeedSync;
 use horahora_protocol::{
     Timestamp, VideoId,
@@ -227,6 +230,12 @@ impl Run {
         if stored_copy(&self.work.stored, row)?.is_none() {
             return Err(not_stored());
         }
+        if self.selection.preview.frees_blocked && !blocked::is_freeable(&self.work.gate.safety, row)? {
+            return Err(skip(
+                "no-longer-blocked",
+                "The video is no longer blocked, or this node now keeps it.",
+            ));
+        }
         if row.gone.is_some() && !(self.options.gone && video.is_gone) {
             return Err(skip("gone-from-site", "The video is gone from its site. Confirm this with `gone`."));
         }
@@ -241,7 +250,7 @@ impl Run {
     /// The usual message has the reason of one takedown, but one message stands for several videos here.
     fn check_taken_down(&self, row: &VideoRow) -> Result<(), ApiError> {
         self.work.videos.check_taken_down(row).map_err(|error| match error.code {
-            "taken-down" => skip("video-taken-down", "The video was taken down."),
+            "taken-down" => skip("video-taken-down", "The video is blocked on this node."),
             _ => error,
         })
     }
