@@ -180,7 +180,7 @@ async fn remove_contributions(
     for (kind, text) in describe(&removed.value).into_iter().filter(|_| !quiet) {
         let result = match kind {
             Contribution::Subscriptions => "Removed",
-            Contribution::Uploads => "Taken down",
+            Contribution::Uploads => "Blocked",
             Contribution::Invitees if force => "Removed",
             Contribution::Invitees => "Removed as soon as their videos are handed over",
         };

@@ -193,9 +193,7 @@ async fn a_removed_member_keeps_and_controls_the_videos_that_its_group_has_not_r
         assert!(text.contains("no longer shares the video"), "{group}: {text}");
         barn.cli_json(&["delete", &deleted.id, "--yes", "--force"]).await.unwrap();
     }
-    assert!(
-        output(&barn, &["audience", &received.id, "--household"]).await.contains("could not unshare it")
-    );
+    assert!(output(&barn, &["audience", &received.id, "--household"]).await.contains("could not unshare it"));
 
     barn.stop().await.unwrap();
     assert_eq!(barn.cli_json(&["rebuild"]).await.unwrap()["lost"], 0);

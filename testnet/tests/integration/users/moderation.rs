@@ -48,7 +48,7 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
             assert_eq!(user.get(path).await.status(), StatusCode::FORBIDDEN, "{path}");
         }
         let page = user.get(PAGE).await.html().await;
-        assert!(page.contains("hidden here") && page.contains("its author &#60;b&#62;asked"), "{page}");
+        assert!(page.contains("blocked here") && page.contains("its author &#60;b&#62;asked"), "{page}");
         for path in
             ["/", "/search?q=Kettle", "/api/v1/videos", "/api/v1/search?q=Kettle", "/feeds/search.atom"]
         {

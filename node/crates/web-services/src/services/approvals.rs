@@ -10,7 +10,7 @@ use horahora_protocol::{
 use horahora_system::{boxed, tasks::spawn_blocking};
 use horahora_user_actions::services::names::Names;
 use horahora_web::tr;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::blocks::{admins_only, survey};
@@ -82,7 +82,7 @@ pub struct Judgement {
     pub earlier: bool,
 }
 
-#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreatorName {
     pub site: String,
