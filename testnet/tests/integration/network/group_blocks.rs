@@ -99,7 +99,10 @@ async fn block_reaches_members_with_identical_files_and_can_be_undone() {
         page.contains("Blocked videos, which are not counted: 2") && !page.contains("Free this space"),
         "{page}"
     );
-    assert_has(browser.get("/moderate/log").await.html().await, &["blocked Junk, Junk in Club"]);
+    assert_has(
+        browser.get("/settings?section=logs&log=moderation").await.html().await,
+        &["blocked Junk, Junk in Club"],
+    );
     assert_has(browser.get(&watch("sm1")).await.html().await, &["Blocked in Club", "Undo the block"]);
     browser.form("/blocks/undo", &[("group", group.as_str()), ("video", "niconico:sm1")]).await;
     admin.cli_json(&["block", "sm2", "--undo"]).await.unwrap();

@@ -132,9 +132,17 @@ async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node,
     manual.run(dir, "group remove NODE --force", &[&member, "--group", GROUP]).await;
     until_idle(ada).await.unwrap();
     manual.run(dir, "delete VIDEO", &[VIDEO, "--yes", "--force"]).await;
-    manual
-        .run(dir, "approve VIDEO --refuse --group NAME --reason \"letter of 3 May\"", &[VIDEO, GROUP])
-        .await;
+    for (line, subject) in [
+        ("block VIDEO --reason does-not-belong", VIDEO),
+        ("block VIDEO --undo", VIDEO),
+        ("block VIDEO --reason must-not-be-shown --note \"letter of 3 May\"", VIDEO),
+        ("block --creator SITE/ID --reason does-not-belong", "fixtube/u9"),
+        ("block --tag TAG --reason does-not-belong", "streams"),
+    ] {
+        manual.run(dir, line, &[subject, "--group", GROUP]).await;
+    }
+    assert!(manual.run(dir, "block", &[]).await.contains("letter of 3 May"));
+    manual.run(dir, "delete --blocked", &[]).await;
 }
 
 async fn exchange_encrypted_copies(
@@ -241,7 +249,7 @@ impl Manual {
         command.arg("--data-dir").arg(data_dir).stdin(Stdio::null()).kill_on_drop(true);
         let (plain, quoted) = line.split_once(" \"").unwrap_or((line, ""));
         for word in plain.split(' ') {
-            let is_placeholder = word.chars().all(char::is_uppercase);
+            let is_placeholder = word.chars().all(|letter| letter.is_uppercase() || letter == '/');
             command.arg(if is_placeholder { *values.next().unwrap() } else { word });
         }
         let running = command.args(quoted.strip_suffix('"')).args(values).output();

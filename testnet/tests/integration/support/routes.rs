@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on a node that admits visitors, unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 209] = [
+pub(crate) const RIGHTS: [(&str, &str); 213] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
@@ -125,6 +125,9 @@ pub(crate) const RIGHTS: [(&str, &str); 209] = [
     ("POST /moderate", "moderator"),
     ("GET /api/v1/approvals", "moderator"),
     ("POST /api/v1/approvals", "moderator"),
+    ("GET /blocks", "moderator"),
+    ("GET /blocks/new", "admin"),
+    ("GET /api/v1/blocks", "moderator"),
     ("GET /browse/folders", "viewer"),
     ("POST /watch/{video}/details", "trusted"),
     ("POST /api/v1/videos/{video}/details", "trusted"),
