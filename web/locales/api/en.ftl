@@ -1500,6 +1500,7 @@ type-Block = A block or rejection that is in effect.
     .earlier = { same-block-earlier }
     .at = { type-Standing.at }
     .by = { type-Standing.by }
+type-BlockList = { same-all-entries }
 type-Rejection = A group that has blocked or rejected a video.
     .group = { same-group-id }
     .group_name = { same-block-group }

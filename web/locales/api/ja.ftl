@@ -1435,6 +1435,7 @@ type-Block = 有効なブロックまたは却下。
     .earlier = { same-block-earlier }
     .at = { type-Standing.at }
     .by = { type-Standing.by }
+type-BlockList = { same-all-entries }
 type-Rejection = 動画をブロックまたは却下したグループ。
     .group = { same-group-id }
     .group_name = { same-block-group }

@@ -1435,6 +1435,7 @@ type-Block = 生效中的屏蔽或拒绝。
     .earlier = { same-block-earlier }
     .at = { type-Standing.at }
     .by = { type-Standing.by }
+type-BlockList = { same-all-entries }
 type-Rejection = 屏蔽或拒绝了视频的群组。
     .group = { same-group-id }
     .group_name = { same-block-group }
