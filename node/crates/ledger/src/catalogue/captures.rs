@@ -525,12 +525,8 @@ impl Captures {
 
     /// Leaves out the groups that reject a video. If all do, the household keeps this node's own capture, or else all stay:
     /// content without groups would count as public.
-    pub(super) fn without_rejecting(
-        &self,
-        video: &VideoRow,
-        groups: Vec<GroupId>,
-        is_own: bool,
-    ) -> Vec<GroupId> {
+    #[must_use]
+    pub fn without_rejecting(&self, video: &VideoRow, groups: Vec<GroupId>, is_own: bool) -> Vec<GroupId> {
         let open: Vec<_> = groups.iter().copied().filter(|group| !video.is_rejected_in(group)).collect();
         match open.is_empty() {
             false => open,

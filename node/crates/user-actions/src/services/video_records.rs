@@ -29,13 +29,7 @@ impl VideoRecords {
 
     /// Groups in which a video is archived or wanted. Those that reject it are left out, unless the video has no other audience.
     pub fn groups(&self, video: &VisibleVideo) -> Result<Vec<GroupId>, StoreError> {
-        let all = self.all_groups(video)?;
-        let open: Vec<_> = all.iter().copied().filter(|group| !video.is_rejected_in(group)).collect();
-        Ok(match (open.is_empty(), video.stays_at_home()) {
-            (false, _) => open,
-            (true, true) => vec![self.catalogue.groups().local()],
-            (true, false) => all,
-        })
+        Ok(self.catalogue.captures.without_rejecting(video, self.all_groups(video)?, true))
     }
 
     /// A withheld version does not have the groups of the other versions.
