@@ -50,13 +50,13 @@ pub(super) fn print_tickets(tickets: &[OpenTicket]) {
 
 pub(super) fn print_charter(charter: &Charter) {
     if !charter.admins_decide {
-        return print("All members decide: each can change any download, and takedowns apply on one node.");
+        return print("All members decide: each can change any download, and blocks apply on one node.");
     }
     print(
-        "The admins decide: their verdicts and takedowns apply on all members, who change only their own downloads.",
+        "The admins decide: their verdicts and blocks apply on all members, who change only their own downloads.",
     );
     if !charter.apply_takedowns {
-        print("This node ignores their takedowns.");
+        print("This node ignores the blocks that they share from their own nodes.");
     }
 }
 

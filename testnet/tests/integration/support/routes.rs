@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on a node that admits visitors, unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 213] = [
+pub(crate) const RIGHTS: [(&str, &str); 212] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
