@@ -163,7 +163,7 @@ mod tests {
             ("POST", "/moderate", Moderator),
             ("POST", "/moderate/uploads", Moderator),
             ("GET", "/api/v1/reports", Moderator),
-            ("POST", "/api/v1/videos/x/reports", Viewer),
+            ("POST", "/api/v1/videos/x/reports", Watching),
             ("PATCH", "/api/v1/uploads/x", Viewer),
             ("OPTIONS", "/api/v1/uploads", Viewer),
             ("POST", "/api/v1/uploads/x/verdict", Moderator),

@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 48] = [
+const ROUTES: [&str; 49] = [
     "account",
     "add",
     "api",
@@ -26,6 +26,7 @@ const ROUTES: [&str; 48] = [
     "archive",
     "assets",
     "blobs",
+    "blocks",
     "browse",
     "changed-videos",
     "check",
