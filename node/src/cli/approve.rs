@@ -111,6 +111,10 @@ pub(super) fn creators(texts: &[String]) -> Result<Vec<Value>> {
 fn outcome(judged: &Judged) -> String {
     let videos = number_of_videos(judged.still_shown);
     match (judged.still_shown, judged.may_block) {
+        (0, _) if judged.still_rejected > 0 => format!(
+            "The decision is saved, but {} of {} stay rejected. `horahora block` lists the rejections, and an admin lifts one with `--undo`.",
+            judged.still_rejected, judged.subjects
+        ),
         (0, _) => "Done. The other group members are updated within seconds.".to_owned(),
         (_, true) => format!(
             "New videos are rejected. The group still shows {videos} from before. To block them too, add `--earlier yes`."

@@ -1463,6 +1463,7 @@ type-Joined = Result of joining a group.
 type-Judged = Result of a decision.
     .subjects = Number of videos, creators and tags decided on.
     .still_shown = After a rejection: number of its videos that the group still shows.
+    .still_rejected = After an approval or a reopening: number of its subjects that stay rejected.
     .may_block = Whether this node is an admin of the group, and can block them.
 type-BlockReason = Reason of a block. `does-not-belong` binds only the group, so mirrors keep showing their copies. `must-not-be-shown` also reaches mirrors and volunteers.
 type-NewBlock = Videos, creators and tags to remove from a group.

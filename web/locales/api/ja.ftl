@@ -1398,6 +1398,7 @@ type-Joined = グループへの参加の結果。
 type-Judged = 決定の結果。
     .subjects = 決定した動画、投稿者、タグの数。
     .still_shown = 却下の後もグループで表示される動画の数。
+    .still_rejected = 承認または取り消しの後も却下されたままの対象の数。
     .may_block = このノードがグループの管理者で、それらをブロックできるかどうか。
 type-BlockReason = ブロックの理由。`does-not-belong` はそのグループだけに適用され、ミラーは引き続きコピーを表示します。`must-not-be-shown` はミラーとボランティアにも適用されます。
 type-NewBlock = グループから取り除く動画、投稿者、タグ。

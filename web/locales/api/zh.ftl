@@ -1398,6 +1398,7 @@ type-Joined = 加入群组的结果。
 type-Judged = 决定的结果。
     .subjects = 已作出决定的视频、UP主和标签的数量。
     .still_shown = 拒绝之后群组仍在显示的视频数量。
+    .still_rejected = 批准或撤销之后仍被拒绝的对象数量。
     .may_block = 本节点是否为群组的管理员，可以屏蔽它们。
 type-BlockReason = 屏蔽原因。`does-not-belong` 仅对该群组生效，镜像仍会显示其副本。`must-not-be-shown` 对镜像和志愿者同样生效。
 type-NewBlock = 要从群组移除的视频、UP主和标签。

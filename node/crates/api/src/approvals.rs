@@ -105,8 +105,12 @@ pub(crate) async fn judge(
 ) -> Result<(axum::Extension<ActionText>, Json<Judged>), ApiError> {
     let said = body.read_strictly("bad-verdict")?;
     let view = memberships.group_or_own(&said.group)?;
-    let approvals::Judged { subjects, still_shown, may_block, done } = approvals.judge(&view, said).await?;
-    Ok((axum::Extension(done), Json(Judged { subjects: subjects as u64, still_shown, may_block })))
+    let approvals::Judged { subjects, still_shown, still_rejected, may_block, done } =
+        approvals.judge(&view, said).await?;
+    Ok((
+        axum::Extension(done),
+        Json(Judged { subjects: subjects as u64, still_shown, still_rejected, may_block }),
+    ))
 }
 
 pub(crate) async fn rules(

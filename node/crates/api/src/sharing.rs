@@ -140,11 +140,10 @@ fn describe(
     change: &AudienceChange,
 ) -> Result<Json<Audience>, ApiError> {
     let facts = changer.audience.records().facts(&video.id)?;
-    let rejected = video.exclusions.iter().filter(|exclusion| exclusion.rejected_since.is_some());
-    let rejections = rejected.filter_map(|exclusion| {
+    let rejections = video.rejections().filter_map(|exclusion| {
         Some(Rejection {
-            group: exclusion.group.to_string(),
-            group_name: changer.groups.get(&exclusion.group)?.name.clone(),
+            group: exclusion.decided_in.to_string(),
+            group_name: changer.groups.get(&exclusion.decided_in)?.name.clone(),
             reason: exclusion.hold.reason.clone(),
             stays_at_home: exclusion.stays_at_home,
         })

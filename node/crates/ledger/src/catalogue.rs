@@ -254,9 +254,7 @@ impl Catalogue {
         let mut groups = captured.unwrap_or_default();
         let is_private = video.manifest.is_some() && self.groups.visibility(&groups) != Visibility::Public;
         for group in &video.groups {
-            if !groups.contains(group)
-                && (!is_private || self.captures.has_in(video, group, &Batch::default())?)
-            {
+            if !groups.contains(group) && (!is_private || self.captures.has_media_in(video, group)?) {
                 groups.push(*group);
             }
         }

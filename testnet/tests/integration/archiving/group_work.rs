@@ -202,6 +202,13 @@ async fn details_in_a_group_neither_hide_nor_publish_a_video_of_the_household() 
         Ok(fixture.served("sm30001") > 0 && video["state"] == "done" && video["visibility"] != "public")
     };
     member.until("the household has the video", plays).await.unwrap();
+    author.cli_json(&["archive", link, "--group", GROUP, "--media", "true"]).await.unwrap();
+    let is_named = async || {
+        Ok(request_status(member, id).await["reason"]
+            .as_str()
+            .is_some_and(|why| why.contains("narrower audience")))
+    };
+    member.until("the group's download lacks the media", is_named).await.unwrap();
     let manifest = member.get_as_admin(path).await.unwrap()["manifest"].take();
     for node in &nodes {
         let original = format!("/media/{}/original/0", manifest.as_str().unwrap());

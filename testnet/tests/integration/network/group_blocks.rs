@@ -173,7 +173,7 @@ async fn only_the_second_reason_reaches_a_mirror() {
     let fixture = fixture().await.unwrap();
     let (source, mirror) =
         tokio::join!(founder(&fixture, CLUB, &["--public"]), founder(&fixture, "Mirror", &["--public"]));
-    import(&source, CLUB, &[("sm1", "Off topic", &[]), ("sm2", "Unlawful", &[])]).await;
+    import(&source, CLUB, &[("sm1", "Off topic", &["junk"]), ("sm2", "Unlawful", &[])]).await;
     mirror.cli_json(&["group", "mirror", &link_of(&source, CLUB).await, "--group", "Mirror"]).await.unwrap();
     until_mirrored(&mirror, "Mirror", 2).await;
 
@@ -185,6 +185,17 @@ async fn only_the_second_reason_reaches_a_mirror() {
     assert!(mirror.play_through(&mirror.get(&api("sm1")).await.unwrap()).await.unwrap() > 0);
     source.cli_json(&["block", "sm2", "--undo"]).await.unwrap();
     until_shown(&[&source, &mirror], &["sm2"], true).await;
+
+    // A takeover leaves the mirror its videos, and keeps further ones of a blocked tag out.
+    source.cli_json(&["block", "--tag", "junk", "--reason=does-not-belong", "--earlier=yes"]).await.unwrap();
+    let take_over = ["group", "mirror", CLUB, "--group", "Mirror", "--take-over"];
+    let has_block =
+        async || Ok(mirror.cli_json(&[&take_over[..], &["--dry-run"]].concat()).await?["rejections"] == 1);
+    mirror.until("the block of the tag has arrived", has_block).await.unwrap();
+    mirror.cli_json(&take_over).await.unwrap();
+    import(&mirror, "Mirror", &[("sm3", "More junk", &["junk"])]).await;
+    until_shown(&[&mirror], &["sm3"], false).await;
+    until_shown(&[&mirror], &["sm1", "sm2"], true).await;
 }
 
 #[tokio::test]
@@ -213,7 +224,7 @@ async fn freeing_spares_kept_copies_and_own_imports_and_asks_about_last_copies()
     let browser = Browser::admin(&member).await;
     assert_has(
         browser.get("/overview").await.html().await,
-        &["Blocked videos on this node: 2,", "Free this space"],
+        &["Blocked videos on this node: 2 (", "Free this space"],
     );
     let has_one_last_copy = async || {
         let selection =
@@ -235,4 +246,7 @@ async fn freeing_spares_kept_copies_and_own_imports_and_asks_about_last_copies()
         member.until(&format!("{id} is stored: {is_stored}"), has_state).await.unwrap();
     }
     assert_eq!(admin.get_as_admin(&api("sm1")).await.unwrap()["held"], "whole");
+
+    admin.cli_json(&["block", "--creator=niconico/12", "--undo"]).await.unwrap();
+    until_stored(&member, &api("sm1")).await;
 }

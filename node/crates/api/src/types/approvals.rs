@@ -69,5 +69,6 @@ pub struct Standing {
 pub struct Judged {
     pub subjects: u64,
     pub still_shown: u64,
+    pub still_rejected: u64,
     pub may_block: bool,
 }

@@ -50,6 +50,9 @@ const MIN_CACHED_VIDEOS: u64 = 10;
 /// Time for which the sum of a long request is reused, as a multiple of the time that it took to build.
 const REUSE_FACTOR: u64 = 20;
 
+/// Time after a request in which this node queues the media of videos that have only their details.
+const MEDIA_QUEUE_MS: u64 = 60_000;
+
 /// Reason of a request whose video is lost.
 const LOST: &str =
     "This video was archived, but no member has a copy any more. Try again to download it again.";
@@ -465,7 +468,7 @@ impl Views {
                     assessment = None;
                 } else if wants_media
                     && !assessment.as_ref().is_some_and(|found| found.is_deleted)
-                    && self.mark_missing_media(&mut video, shared)?
+                    && self.mark_missing_media(row, &mut video)?
                 {
                     // Copies of the details are no copies of the video.
                     assessment = None;
@@ -507,25 +510,33 @@ impl Views {
     }
 
     /// Gives a video of which only the details are archived the state of its media. Returns whether it is such a video.
-    fn mark_missing_media(&self, video: &mut VideoRow, shared: Option<GroupId>) -> Result<bool, StoreError> {
+    fn mark_missing_media(&self, row: &RequestRow, video: &mut VideoRow) -> Result<bool, StoreError> {
         let captures = &self.catalogue.captures;
-        let lacks_media = match shared.filter(|_| video.captures.len() > 1) {
-            Some(group) => {
-                !captures.has_media_in(video, &group)? && captures.has_in(video, &group, &Batch::default())?
-            }
-            None => captures.has_only_details(video)?,
-        };
-        if video.state != State::Done || !lacks_media {
+        let shared = row.group.filter(|group| ![self.feeds.home(), self.audience.local()].contains(group));
+        if video.state != State::Done {
             return Ok(false);
         }
-        let is_tried = has_tried(&self.store, &video.id)?;
+        if !captures.has_only_details(video)? {
+            // The shown capture may be one that the group does not get.
+            let Some(group) = shared.filter(|_| video.captures.len() > 1) else { return Ok(false) };
+            let lacks = !captures.has_media_in(video, &group)?
+                && captures.has_in(video, &group, &Batch::default())?;
+            if lacks {
+                (video.state, video.code, video.reason) =
+                    (State::NeedsOperator, None, Some(NOT_SHARED.to_owned()));
+            }
+            return Ok(lacks);
+        }
+        let is_new = clock::now().ms_since(row.repeated_at.unwrap_or(row.at)) < MEDIA_QUEUE_MS;
+        let is_ours = shared.is_none() || !captures.authored(video)?.is_empty();
+        let is_due = is_new && is_ours && !has_tried(&self.store, &video.id)?;
         let download = self.jobs.queue().get(&JobKey::Look { video: video.id.clone() })?;
         (video.state, video.code, video.reason) = match download.filter(|job| job.state != State::Done) {
             Some(job) => (job.state, job.code, job.reason),
+            None if is_due => (State::Queued, None, None),
             None if video.gone.is_some() => {
                 (State::Gone, Some(Code::Gone), Some(GONE_WITH_DETAILS.to_owned()))
             }
-            None if !is_tried && !captures.authored(video)?.is_empty() => (State::Queued, None, None),
             None => (State::NeedsOperator, None, Some(ONLY_DETAILS.to_owned())),
         };
         Ok(true)

@@ -36,9 +36,10 @@ pub fn all_freeable(safety: &Safety) -> Result<Vec<VideoId>, StoreError> {
 }
 
 /// Whether the space of a video can be freed.
-pub fn is_freeable(safety: &Safety, video: &VideoRow) -> Result<bool, StoreError> {
-    let Some(assessment) = safety.assess(video)? else { return Ok(false) };
-    Ok(freeable_bytes(&safety.catalogue, video, &assessment)?.is_some())
+pub fn is_freeable(safety: &Safety, id: &VideoId) -> Result<bool, StoreError> {
+    let Some(video) = safety.catalogue.video(id)? else { return Ok(false) };
+    let Some(assessment) = safety.assess(&video)? else { return Ok(false) };
+    Ok(freeable_bytes(&safety.catalogue, &video, &assessment)?.is_some())
 }
 
 /// The size of a video on this node, if it has been blocked for long enough and is neither kept nor the household's own.
@@ -57,6 +58,10 @@ pub(super) fn freeable_bytes(
     }
     let mut bytes = 0;
     for copies in &assessment.versions {
+        // Single blobs, such as a thumbnail that a moderator has seen, are no copy.
+        if !catalogue.holdings.is_stored(&copies.version)? {
+            continue;
+        }
         let mut largest = 0;
         for capture in &copies.version.captures {
             let stored = catalogue.holdings.get(&capture.manifest)?;

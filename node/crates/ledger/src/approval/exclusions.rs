@@ -102,7 +102,8 @@ impl Approvals {
     ) -> Result<Option<Exclusion>, StoreError> {
         let belonging = self.belonging(batch, Step::Show, group, video)?;
         let Some(hold) = self.hold_of(&belonging, Step::Show, group) else { return Ok(None) };
-        let mut exclusion = Exclusion { group: *group, hold, rejected_since: None, stays_at_home: false };
+        let mut exclusion =
+            Exclusion { group: *group, decided_in: *group, hold, rejected_since: None, stays_at_home: false };
         if let Belonging::Rejected(rejection) = belonging {
             let mut first = None::<Timestamp>;
             for capture in self.captures_in(batch, group, video)? {

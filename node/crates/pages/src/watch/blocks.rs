@@ -36,9 +36,9 @@ pub(super) fn add(
     let subject = Subject::Video(video.id.clone());
     let may_block = |group| viewer.is(Rank::Admin) && services.blocks.administers(group);
     let is_hidden = video.unseen.as_ref().is_some_and(|hold| hold.code == Code::Disapproved);
-    for exclusion in video.exclusions.iter().filter(|exclusion| exclusion.rejected_since.is_some()) {
+    for exclusion in video.rejections() {
         let may_read = viewer.is(Rank::Moderator) || (exclusion.stays_at_home && viewer.role.is_some());
-        let Some(view) = services.groups.get(&exclusion.group).filter(|_| may_read) else { continue };
+        let Some(view) = services.groups.get(&exclusion.decided_in).filter(|_| may_read) else { continue };
         let title = match (exclusion.stays_at_home, is_hidden) {
             (true, _) => tr("watch-stays-at-home"),
             (false, true) => tr("watch-blocked"),
@@ -48,7 +48,8 @@ pub(super) fn add(
         page.block_notes.push(BlockNote {
             title: title.with("group", name).into(),
             reason: reason_text(Some(exclusion.hold.code), Some(&exclusion.hold.reason)).unwrap_or_default(),
-            undo: may_block(&exclusion.group).then(|| undo_button(&view.id, &subject, watch_path(video))),
+            undo: may_block(&exclusion.decided_in)
+                .then(|| undo_button(&view.id, &subject, watch_path(video))),
         });
     }
     // The other note repeats the reason. It stays where its buttons let a member change its verdict in a review.

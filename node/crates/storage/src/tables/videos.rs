@@ -1,5 +1,7 @@
 //! Rows of videos, captures and manifests.
 
+use std::collections::BTreeSet;
+
 use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId,
     audit::Audited,
@@ -27,6 +29,8 @@ pub struct ApprovalHold {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exclusion {
     pub group: GroupId,
+    /// The same group, or a group of this node whose rejection also hides the copies of the groups that the node follows.
+    pub decided_in: GroupId,
     pub hold: ApprovalHold,
     /// The time since which the group has the video against a rejection. `None` while it waits for approval.
     pub rejected_since: Option<Timestamp>,
@@ -167,6 +171,16 @@ impl VideoRow {
     #[must_use]
     pub fn exclusion(&self, group: &GroupId) -> Option<&Exclusion> {
         self.exclusions.iter().find(|exclusion| exclusion.group == *group)
+    }
+
+    /// One rejection for each group that has decided one.
+    pub fn rejections(&self) -> impl Iterator<Item = &Exclusion> {
+        let mut seen = BTreeSet::new();
+        let (own, inherited): (Vec<_>, _) =
+            self.exclusions.iter().partition(|one| one.group == one.decided_in);
+        own.into_iter()
+            .chain(inherited)
+            .filter(move |one| one.rejected_since.is_some() && seen.insert(one.decided_in))
     }
 
     /// Whether a group has the video against a rejection.

@@ -102,6 +102,8 @@ pub struct Judged {
     pub subjects: usize,
     /// Number of the videos that the group still shows after a rejection.
     pub still_shown: u64,
+    /// Number of the subjects that stay rejected after an approval or a reopening.
+    pub still_rejected: u64,
     /// Whether this node is an admin of the group, and can block them.
     pub may_block: bool,
     pub done: ActionText,
@@ -139,7 +141,8 @@ impl Approvals {
         let done = ActionText::new(|| {
             tr(key).with("what", describe_subjects(&self.names, &subjects)).with("why", why(&reason))
         });
-        let mut judged = Judged { subjects: subjects.len(), still_shown: 0, may_block, done };
+        let mut judged =
+            Judged { subjects: subjects.len(), still_shown: 0, still_rejected: 0, may_block, done };
         if judgement.earlier {
             let block = GroupBlock { v: 1, subjects, reason, reach: Reach::Everywhere, covers_earlier: true };
             self.requests.block(group, block).await?;
@@ -152,6 +155,10 @@ impl Approvals {
             let catalogue = self.catalogue.clone();
             let shown = spawn_blocking(move || survey::shown(&catalogue, &group, &subjects));
             judged.still_shown = shown.await.map_err(ApiError::ours)??;
+        } else {
+            for subject in &subjects {
+                judged.still_rejected += u64::from(survey::is_rejected(&self.catalogue, &group, subject)?);
+            }
         }
         Ok(judged)
     }

@@ -285,15 +285,7 @@ impl Blocks {
         for view in groups {
             let mut rejected = Vec::new();
             for subject in subjects {
-                let mut is_rejected = match subject {
-                    Subject::Video(id) => {
-                        self.catalogue.video(id)?.is_some_and(|row| row.is_rejected_in(&view.id))
-                    }
-                    Subject::Creator { .. } | Subject::Tag(_) => false,
-                };
-                for step in [Step::Fetch, Step::Show] {
-                    is_rejected |= self.catalogue.approvals().rejection(&view.id, step, subject)?.is_some();
-                }
+                let is_rejected = survey::is_rejected(&self.catalogue, &view.id, subject)?;
                 rejected.extend(is_rejected.then(|| subject.clone()));
             }
             found.extend((!rejected.is_empty()).then_some((view, rejected)));

@@ -9,6 +9,7 @@ use horahora_archive::{
     deletion::Gate,
     safety::{Safety, blocked},
 };
+use horahora_ledger::volunteering::is_foreign;
 use horahora_protocol::{Cid, VideoId};
 use horahora_search::Page;
 use horahora_storage::tables::VideoRow;
@@ -96,7 +97,7 @@ pub async fn preview(
         false => selected(bulk, caller, &new.videos, new.search.as_deref()).await?,
     };
     let shared = bulk.clone();
-    let preview = spawn_blocking(move || examine(&shared, viewer, action, &ids));
+    let preview = spawn_blocking(move || examine(&shared, viewer, (action, new.blocked), &ids));
     let preview =
         Preview { beyond_limit, frees_blocked: new.blocked, ..preview.await.map_err(ApiError::ours)?? };
     if preview.videos.is_empty() {
@@ -196,17 +197,24 @@ fn check_role(who: &Caller, action: BulkAction) -> Result<(), ApiError> {
 }
 
 /// Leaves out repeated videos, unknown ones, and those that the viewer may not see.
-fn examine(bulk: &Bulk, viewer: Viewer, action: BulkAction, ids: &[VideoId]) -> Result<Preview, ApiError> {
+fn examine(
+    bulk: &Bulk,
+    viewer: Viewer,
+    (action, frees_blocked): (BulkAction, bool),
+    ids: &[VideoId],
+) -> Result<Preview, ApiError> {
     let (mut preview, mut seen) = (Preview::default(), HashSet::new());
     for id in ids.iter().filter(|id| seen.insert(*id)) {
         let Some(row) = bulk.visibility.video(viewer, id)? else { continue };
         let mut video = SelectedVideo { id: id.clone(), last_versions: Vec::new(), is_gone: false };
         let bytes = match action {
-            BulkAction::Delete => stored_copy(&bulk.stored, &row)?.map(|(bytes, last_versions)| {
-                video.last_versions = last_versions;
-                video.is_gone = row.gone.is_some();
-                bytes
-            }),
+            BulkAction::Delete => {
+                stored_copy(&bulk.stored, &row, frees_blocked)?.map(|(bytes, last_versions)| {
+                    video.last_versions = last_versions;
+                    video.is_gone = row.gone.is_some();
+                    bytes
+                })
+            }
             BulkAction::Export => exported_bytes(bulk, &row)?,
             BulkAction::Move if bulk.catalogue.captures.authored(&row)?.is_empty() => None,
             BulkAction::Keep | BulkAction::Hide if bulk.videos.check_taken_down(&row).is_err() => None,
@@ -246,7 +254,11 @@ crate::services! {
 }
 
 /// The size of a video on this node, and its versions that no other connected member has. None if there is nothing to delete.
-fn stored_copy(services: &StoredCopies, row: &VideoRow) -> Result<Option<(u64, Vec<Cid>)>, ApiError> {
+fn stored_copy(
+    services: &StoredCopies,
+    row: &VideoRow,
+    frees_blocked: bool,
+) -> Result<Option<(u64, Vec<Cid>)>, ApiError> {
     let gate = &services.gate;
     let (mut bytes, mut is_complete, mut last_versions) = (0, false, Vec::new());
     for copies in gate.stored_versions(row)? {
@@ -257,7 +269,15 @@ fn stored_copy(services: &StoredCopies, row: &VideoRow) -> Result<Option<(u64, V
             is_complete |= stored.is_whole();
         }
         bytes += largest;
-        if gate.staying_holders(&copies)?.is_empty() {
+        let mut holders = gate.staying_holders(&copies)?;
+        // The source of a mirror proves only its own capture, and the group must be able to free a mirrored one too.
+        if frees_blocked && !is_foreign(&gate.catalogue, row)? {
+            let groups = gate.catalogue.groups();
+            let own: Vec<_> =
+                copies.version.groups.iter().filter(|group| groups.counts(group, &groups.me())).collect();
+            holders.retain(|node| own.iter().any(|group| groups.counts(group, node)));
+        }
+        if holders.is_empty() {
             last_versions.push(copies.version.id());
         }
     }

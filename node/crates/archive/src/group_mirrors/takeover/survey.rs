@@ -173,8 +173,10 @@ impl<'a> Survey<'a> {
         let admins = self.deps.catalogue.measures().admins();
         for step in [Step::Fetch, Step::Show] {
             for row in approvals.standing(&self.source, step, usize::MAX)? {
-                if row.ruling == Ruling::Refused {
-                    let kind = (row.reach, row.covers_earlier && row.is_admin);
+                // A block that binds only the source leaves the videos that this group has, and keeps further ones out.
+                let is_binding = row.reach == Reach::Everywhere;
+                if row.ruling == Ruling::Refused && (is_binding || !self.has_video(&row.subject)?) {
+                    let kind = (row.reach, row.covers_earlier && row.is_admin && is_binding);
                     if kind != (Reach::Everywhere, false) {
                         self.blocks.insert(row.subject.clone(), kind);
                     }
@@ -203,6 +205,24 @@ impl<'a> Survey<'a> {
         Ok(())
     }
 
+    /// Whether a subject is a video that this group has.
+    fn has_video(&self, subject: &Subject) -> Result<bool, StoreError> {
+        let (Subject::Video(id), catalogue) = (subject, &self.deps.catalogue) else { return Ok(false) };
+        catalogue
+            .video(id)?
+            .map_or(Ok(false), |video| catalogue.captures.has_in(&video, &self.group, &Batch::default()))
+    }
+
+    /// Whether this group rejects a video after the takeover, also without a rejection of its own.
+    fn will_reject(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        let subjects = self.deps.catalogue.approvals().subjects(&Batch::default(), &self.source, video)?;
+        let own = self.own_rejections.iter().map(|(_, subject)| normalised(subject));
+        let mut wide = own.filter(|subject| !matches!(subject, Subject::Video(_)));
+        Ok(subjects.iter().any(|subject| {
+            [Step::Fetch, Step::Show].iter().any(|step| self.rejected.contains(&(*step, subject.clone())))
+        }) || wide.any(|subject| subjects.contains(&subject)))
+    }
+
     fn add_video(&mut self, video: &VideoRow) -> Result<(), StoreError> {
         let catalogue = &self.deps.catalogue;
         if let Some((_, videos)) = self.followed.get_mut(&video.url) {
@@ -214,7 +234,9 @@ impl<'a> Survey<'a> {
         }
         let is_present = catalogue.captures.has_in(video, &self.group, &Batch::default())?;
         // A subscription would download what the mirror must not copy.
-        if let Some(refusal) = refusal.filter(|_| !is_present) {
+        if let Some(refusal) = refusal.filter(|_| !is_present)
+            && !self.will_reject(video)?
+        {
             let reason = if refusal == Refusal::Deleted { DELETED } else { NOT_SHOWN };
             self.reject(Step::Fetch, Subject::Video(video.id.clone()), Timestamp::default(), reason)?;
         }

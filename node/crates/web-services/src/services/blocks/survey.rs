@@ -75,6 +75,28 @@ pub(in crate::services) fn shown(
     Ok(count)
 }
 
+/// Whether a group rejects a subject, or else the creator or a tag of that video.
+pub(in crate::services) fn is_rejected(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    subject: &Subject,
+) -> Result<bool, StoreError> {
+    let approvals = catalogue.approvals();
+    for step in [Step::Fetch, Step::Show] {
+        if approvals.rejection(group, step, subject)?.is_some() {
+            return Ok(true);
+        }
+    }
+    let Subject::Video(id) = subject else { return Ok(false) };
+    let Some(video) = catalogue.video(id)? else { return Ok(false) };
+    let is_known = video.groups.contains(group) || video.is_rejected_in(group);
+    Ok(is_known
+        && matches!(
+            approvals.belonging(&Batch::default(), Step::Show, group, &video)?,
+            Belonging::Rejected(_)
+        ))
+}
+
 /// The other videos of a group that have the same original files as one of these, unless the group has rejected them.
 pub(super) fn identical(
     catalogue: &Catalogue,

@@ -6,8 +6,10 @@ use axum::http::StatusCode;
 use horahora_accounts::{Accounts, ListChange};
 use horahora_archive::{
     deletion::{Cause, Clearance, DeleteError, Gate},
+    jobs::Jobs,
     safety::blocked,
 };
+use horahora_ledger::volunteering::is_foreign;
 use horahora_net::FeedSync;
 use horahora_protocol::{
     Timestamp, VideoId,
@@ -57,6 +59,7 @@ crate::services! {
         auth: Service<Auth>,
         pub(super) cleaner: Service<Cleaner>,
         gate: Service<Gate>,
+        jobs: Service<Jobs>,
         pub(super) measures: Service<Measures>,
         moderation: Service<Moderation>,
         pub(super) mover: Mover,
@@ -196,6 +199,14 @@ impl Run {
         let videos: Vec<VideoId> = rows.iter().map(|row| row.id.clone()).collect();
         let (mut freed, mut refused) = (0, Vec::new());
         match self.plan {
+            // The copies go without a mark, so that the group stores the videos again if their block is undone.
+            Plan::Delete if self.selection.preview.frees_blocked => {
+                let safety = &work.gate.safety;
+                let is_freeable = |id: &VideoId| blocked::is_freeable(safety, id).unwrap_or(false);
+                freed = work.jobs.deleter().delete_copies(cleared, &is_freeable).await?;
+                let kept = rows.iter().filter(|row| safety.is_stored_here(row));
+                refused.extend(kept.map(|row| (row.id.clone(), refusal(DeleteError::Busy))));
+            }
             Plan::Delete => {
                 let (bytes, kept) = work.cleaner.delete_cleared(cleared, self.deletion_record()).await?;
                 freed = bytes;
@@ -227,10 +238,10 @@ impl Run {
 
     /// The confirmation covers only the last copies and the removals from sites that the preview counted.
     async fn clear(&self, video: &SelectedVideo, row: &VideoRow) -> Result<Clearance, ApiError> {
-        if stored_copy(&self.work.stored, row)?.is_none() {
+        if stored_copy(&self.work.stored, row, false)?.is_none() {
             return Err(not_stored());
         }
-        if self.selection.preview.frees_blocked && !blocked::is_freeable(&self.work.gate.safety, row)? {
+        if self.selection.preview.frees_blocked && !blocked::is_freeable(&self.work.gate.safety, &row.id)? {
             return Err(skip(
                 "no-longer-blocked",
                 "The video is no longer blocked, or this node now keeps it.",
@@ -238,6 +249,13 @@ impl Run {
         }
         if row.gone.is_some() && !(self.options.gone && video.is_gone) {
             return Err(skip("gone-from-site", "The video is gone from its site. Confirm this with `gone`."));
+        }
+        // Members give a volunteer no proofs, and no group relies on its copies.
+        if self.selection.preview.frees_blocked
+            && (self.options.last_copies || video.last_versions.is_empty())
+            && is_foreign(&self.work.gate.catalogue, row)?
+        {
+            return self.work.gate.clear_volunteered(&row.id).map_err(refusal);
         }
         let versions = if self.options.last_copies { video.last_versions.clone() } else { Vec::new() };
         let cause = Cause::Admin { versions, wanted: self.options.wanted };
