@@ -82,6 +82,11 @@ async fn add_videos(manual: &mut Manual, node: &Node, site: &str, files: &str) {
     manual.run(dir, "follow URL", &[&channel]).await;
     until_idle(node).await.unwrap();
     manual.run(dir, "follow URL --max-length 10m --title=-配信", &[&channel]).await;
+    let mut requests = node.get_as_admin("/api/v1/requests").await.unwrap()["items"].take();
+    requests.as_array_mut().unwrap().retain(|request| request["videos"][0] == VIDEO);
+    let request = requests[0]["id"].as_str().unwrap();
+    manual.run(dir, "downloads filtered ID", &[request]).await;
+    manual.run(dir, "downloads take ID VIDEO", &[request, VIDEO]).await;
     manual.run(dir, "unfollow URL", &[&channel]).await;
     let is_found = async || Ok(manual.run(dir, "search piano", &[]).await.contains("1 found"));
     node.until("the import is indexed", is_found).await.unwrap();
