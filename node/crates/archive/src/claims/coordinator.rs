@@ -200,6 +200,12 @@ impl Coordinator {
         let is_shared = |job: &JobRow| Lane::of(job).is_some_and(|lane| Lane::SHARED.contains(&lane));
         match self.deps.jobs.queue().named(name)? {
             Some(job) if is_shared(&job) => return self.add_job(&job, admission),
+            Some(job) if job.is_excluded() => {
+                self.machines
+                    .groups
+                    .values_mut()
+                    .for_each(|claims| claims.release_job(clock::steady(), name));
+            }
             Some(job) if job.state.ended() && job.state != State::Refused => {
                 self.machines.groups.values_mut().for_each(|claims| claims.end_job(name));
             }

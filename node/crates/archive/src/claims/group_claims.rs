@@ -220,6 +220,16 @@ impl GroupClaims {
         }
     }
 
+    /// The same, and ends this node's claim. No worker reports a job that has ended between its assignment and its start.
+    pub(super) fn release_job(&mut self, now: Timestamp, name: &str) {
+        self.withdraw_job(now, name);
+        if let Some(job) =
+            self.number(name).filter(|job| matches!(self.machine.job(*job), Some((Place::Mine, _))))
+        {
+            self.give_back(now, job, NEVER);
+        }
+    }
+
     /// Leaves a job to other members until this time, or until its row is read again.
     pub(super) fn give_back(&mut self, now: Timestamp, job: JobNo, until: Timestamp) {
         self.machine.handle(now, Input::GiveBack { job, until });

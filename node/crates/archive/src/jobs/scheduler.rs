@@ -327,6 +327,10 @@ impl Scheduler {
                 continue;
             }
             let job: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
+            // The claims task gives such a job back. Until then it must run if its exclusion ends, because the claim is still held.
+            if job.as_ref().is_some_and(JobRow::is_excluded) {
+                continue;
+            }
             match job.filter(|job| !job.state.ended()) {
                 Some(job)
                     if matches!(job.key, JobKey::Rendition { .. }) != (worker == WorkerKind::Encode) => {}

@@ -136,7 +136,7 @@ fn source_names(row: &RequestRow) -> Vec<String> {
 /// Adjusts a job that would start automatically to the state of its requests and approvals.
 pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<JobRow, StoreError> {
     // A verdict or filter may have been lifted while the download that it has stopped was still running.
-    let was_stopped = job.state == State::Refused && job.code.is_some_and(Code::is_exclusion);
+    let was_stopped = job.is_excluded();
     if !matches!(job.state, State::Queued | State::Waiting) && !was_stopped {
         return Ok(job);
     }

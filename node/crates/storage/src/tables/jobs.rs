@@ -150,6 +150,12 @@ impl JobRow {
         batch.put(&JOBS, self.key.text().as_bytes(), self);
     }
 
+    /// Whether a verdict or a filter has ended the job. It starts again if that is lifted.
+    #[must_use]
+    pub fn is_excluded(&self) -> bool {
+        self.state == State::Refused && self.code.is_some_and(Code::is_exclusion)
+    }
+
     /// Returns the job in the state [`State::Done`].
     #[must_use]
     pub fn done(self, now: Timestamp) -> Self {

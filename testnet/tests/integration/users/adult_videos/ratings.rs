@@ -78,7 +78,7 @@ async fn restart_without_ratings(node: &mut Node, is_upgrade: bool) {
         assert_eq!(keys.len(), 2);
         keys.iter().for_each(|key| store.remove(&RATINGS, key).unwrap());
         if is_upgrade {
-            store.remove(&COUNTED_FEEDS, b"ratings-read").unwrap();
+            store.remove(&COUNTED_FEEDS, b"applied/ratings").unwrap();
         }
         store.durable().await.unwrap();
     }
