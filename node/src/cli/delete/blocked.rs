@@ -31,7 +31,7 @@ pub(in crate::cli) async fn free(global: &Global, args: &Delete) -> Result<ExitC
             }
             selection => selection?,
         };
-        let step = run(&client, &selection, args).await?.value;
+        let step = run(global, &client, &selection, args).await?.value;
         (deleted, freed) = (deleted + step.done, freed + step.freed);
         if step.beyond_limit == 0 || step.done == 0 {
             break Some(step);
@@ -66,7 +66,12 @@ pub(in crate::cli) async fn free(global: &Global, args: &Delete) -> Result<ExitC
 }
 
 /// Asks about a selection, deletes it, and returns its result.
-async fn run(client: &Client, selection: &VideoSelection, args: &Delete) -> Result<Typed<VideoSelection>> {
+async fn run(
+    global: &Global,
+    client: &Client,
+    selection: &VideoSelection,
+    args: &Delete,
+) -> Result<Typed<VideoSelection>> {
     let asks = !args.yes;
     if asks {
         let videos = number_of_videos(selection.videos.len());
@@ -87,7 +92,16 @@ async fn run(client: &Client, selection: &VideoSelection, args: &Delete) -> Resu
     });
     let path = format!("/api/v1/selections/{}", selection.id);
     let mut progress = client.post_as::<VideoSelection>(&format!("{path}/start"), &options).await?;
+    let mut shown = 0;
     while progress.state == BulkState::Running {
+        if !global.json && progress.done != shown {
+            shown = progress.done;
+            print(format_args!(
+                "{shown} of {} deleted, {} freed",
+                progress.videos.len(),
+                size(progress.freed)
+            ));
+        }
         tokio::time::sleep(POLL_INTERVAL).await;
         progress = client.get_as(&path).await?;
     }
