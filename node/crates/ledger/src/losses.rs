@@ -15,7 +15,7 @@ use horahora_protocol::{
     step_limit::StepLimit,
 };
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
+    db::{Batch, Store, StoreError, Table},
     tables::{CAPTURES, VideoRow},
 };
 use horahora_system::{boxed, clock};
@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     catalogue::{Catalogue, Version},
+    copies::Copies,
     feeds::{Feeds, FeedsError},
     groups::{Groups, View, key_of},
     keeping, permits,
@@ -140,6 +141,27 @@ pub fn deleted_by(catalogue: &Catalogue, version: &Version) -> Result<Vec<(Group
     Ok(all.into_iter().collect())
 }
 
+/// Whether a node has announced the loss of all these captures, and no later report has them. The entry arrives before the
+/// node's next report, and until then the earlier report still makes the node a holder.
+pub fn is_announced_by(
+    store: &Store,
+    copies: &Copies,
+    node: &NodeId,
+    captures: &[Cid],
+) -> Result<bool, StoreError> {
+    for capture in captures {
+        let is_in_force = |row: &LossRow| {
+            row.place.is_some_and(|(writer, ..)| writer == *node)
+                && !copies.is_reported_after(capture, row.at)
+        };
+        let rows = store.scan(&ACCEPTED_LOSSES, &capture.to_bytes(), None, usize::MAX)?;
+        if !rows.iter().any(|(_, row)| is_in_force(row)) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
 /// The decisions against a video that a request in a group has to outrank. `requester` is the node that has made it.
 pub fn removals(
     catalogue: &Catalogue,
@@ -255,9 +277,39 @@ fn key(capture: &Cid, entry: &Entry) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{Codec, NodeKey};
+    use horahora_protocol::{Codec, NodeKey, holdings::Holdings};
 
     use super::{Consent::*, *};
+    use crate::copies::OwnStatus;
+
+    #[tokio::test]
+    async fn an_announced_loss_counts_before_the_next_report_and_until_a_later_copy() {
+        let [group, capture, newer] = [b"a", b"b", b"c"].map(|name| Cid::of(Codec::DagCbor, name));
+        let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+        let keys = [1, 2].map(|n| NodeKey::from_secret(&[n; 32]));
+        let stores = [0, 1].map(|n: usize| Store::open(dirs[n].path()).unwrap());
+        let [deleter, reader] =
+            [0, 1].map(|n: usize| Copies::open(stores[n].clone(), keys[n].node_id()).unwrap());
+        let [node, other] = [keys[0].node_id(), keys[1].node_id()];
+        let is_announced =
+            |node: NodeId, captures: &[Cid]| is_announced_by(&stores[1], &reader, &node, captures).unwrap();
+        let announce = |at: Timestamp| {
+            let row = LossRow { capture, group: Some(group), at, place: Some((node, 1, 0)) };
+            stores[1].put(&ACCEPTED_LOSSES, &capture.to_bytes(), &row).unwrap();
+        };
+        deleter.set_own(&[group], &capture, true);
+        let (record, shelves) = deleter.answer(&keys[0], &group, OwnStatus::default(), b"");
+        reader.apply(&Holdings::decode(&record).unwrap(), &record, &shelves).unwrap();
+        let reported_at = reader.nodes(&group)[&node].at;
+        assert!(!is_announced(node, &[capture]));
+
+        announce(reported_at.plus_ms(1));
+        assert!(is_announced(node, &[capture]));
+        assert!(!is_announced(other, &[capture]), "another holder keeps its copy");
+        assert!(!is_announced(node, &[capture, newer]), "the same files were downloaded again");
+        announce(Timestamp(reported_at.0 - 1));
+        assert!(!is_announced(node, &[capture]), "the node has a copy again");
+    }
 
     #[test]
     fn only_an_admin_of_the_same_group_confirms_a_deletion() {

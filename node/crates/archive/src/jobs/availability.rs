@@ -105,22 +105,33 @@ impl Availability {
     /// Whether a request for an archived video needs a new download. Somebody who asks for a video does not want to wait for
     /// members that are offline, so this is true sooner than the state `lost`.
     pub fn is_lost(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        Ok(self.deps.safety.assess(video)?.is_some_and(|assessment| {
-            assessment.can_download_again()
-                || !assessment.versions.iter().any(|copies| self.is_at_hand(copies))
-        }))
+        let Some(assessment) = self.deps.safety.assess(video)? else { return Ok(false) };
+        Ok(assessment.can_download_again() || !self.is_any_at_hand(&assessment.versions)?)
     }
 
     /// Whether this node, or a member that was online recently, has a complete copy of a capture's version.
     pub fn has_copy_of(&self, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
-        let versions =
+        let mut versions =
             self.deps.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions);
-        Ok(versions.iter().any(|copies| copies.version.has(capture) && self.is_at_hand(copies)))
+        versions.retain(|copies| copies.version.has(capture));
+        self.is_any_at_hand(&versions)
     }
 
-    fn is_at_hand(&self, copies: &VersionCopies) -> bool {
-        let me = self.deps.catalogue.me();
-        copies.holders.iter().any(|node| *node == me || self.deps.fetch.was_there_lately(node))
+    /// A request is decided only once, so it must not rely on a report that is older than its holder's deletion.
+    fn is_any_at_hand(&self, versions: &[VersionCopies]) -> Result<bool, StoreError> {
+        let Deps { store, catalogue, fetch, .. } = &*self.deps;
+        for copies in versions {
+            if copies.holders.contains(&catalogue.me()) {
+                return Ok(true);
+            }
+            let captures: Vec<_> = copies.version.captures.iter().map(|capture| capture.id).collect();
+            for node in copies.holders.iter().filter(|node| fetch.was_there_lately(node)) {
+                if !losses::is_announced_by(store, catalogue.copies(), node, &captures)? {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 }
 
