@@ -142,7 +142,7 @@ impl FolderListing {
             selection::select(&self.deps, &self.scanner, &import, &mut found).await?;
         horahora_files::folders::skipped::remove_left_out(&self.deps.store, &mut found.skipped)?;
         let has_details =
-            lone_info::sort_out(&self.deps, (row.id, import.group), dir, &mut found.skipped).await?;
+            lone_info::sort_out(&self.deps, (row, import.group), dir, &mut found.skipped).await?;
         let Some(reservation) = self.reserve(&import, &found.videos).await? else { return Ok(()) };
         let media: Vec<_> = found.videos.iter().map(|video| video.files.media.clone()).collect();
         self.adopter.forget_folders();

@@ -25,7 +25,10 @@ use horahora_protocol::{
     wanted::{THUMBNAIL_BYTES, WantedDetails},
 };
 use horahora_sources::{check_link, link_of, read_info, standard_link};
-use horahora_storage::{db::StoreError, tables::Failure};
+use horahora_storage::{
+    db::StoreError,
+    tables::{Failure, RequestRow},
+};
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
 use tokio::sync::Mutex;
 
@@ -94,11 +97,7 @@ impl LoneInfos {
         let (_, row) = find(&deps.store, request)?.ok_or(RequestError::Unknown)?;
         let group = group.or(row.group).unwrap_or_else(|| deps.audience.local());
         let group = deps.audience.place_files(Some(group)).await?.group;
-        let needed = match deps.catalogue.groups().is_public(&group) {
-            _ if group == deps.audience.local() => Reach::Household,
-            true => Reach::PublicGroup,
-            false => Reach::PrivateGroup,
-        };
+        let needed = needed_reach(deps, &group);
         let mut result = Added::default();
         for file in lone_info::of(&deps.store, request)? {
             if file.reach < needed {
@@ -151,11 +150,12 @@ impl LoneInfos {
 /// describes a video.
 pub(crate) async fn sort_out(
     deps: &Arc<Deps>,
-    (request, group): (Cid, GroupId),
+    (request, group): (&RequestRow, GroupId),
     dir: &Path,
     skipped: &mut Vec<Skipped>,
 ) -> Result<bool, Failure> {
     let (deps, dir, mut files) = (deps.clone(), dir.to_owned(), std::mem::take(skipped));
+    let request = request.clone();
     let recorded =
         spawn_blocking(move || record(&deps, (&request, &group), &dir, &mut files).map(|any| (any, files)));
     let (has_any, files) = recorded.await.map_err(local_io)??;
@@ -165,16 +165,18 @@ pub(crate) async fn sort_out(
 
 fn record(
     deps: &Deps,
-    (request, group): (&Cid, &GroupId),
+    (request, group): (&RequestRow, &GroupId),
     dir: &Path,
     skipped: &mut Vec<Skipped>,
 ) -> Result<bool, StoreError> {
     let (mut offered, mut has_any) = (Vec::new(), false);
     let of_import = folders::audience_at(&deps.store, dir)?;
+    // An automatic scan does not offer a video again that the user has added to another group.
+    let chosen = Some(group).filter(|group| !request.by_itself && **group != deps.audience.local());
     for file in std::mem::take(skipped) {
         if let Some(described) = (file.reason == LONE_INFO).then(|| describe(&file.path)).flatten() {
             has_any = true;
-            if is_listed(deps, &described)?
+            if is_listed(deps, &described, chosen)?
                 || additions::is_decided(deps, group, &described.id, &described.details)?
             {
                 continue;
@@ -189,22 +191,34 @@ fn record(
         }
         skipped.push(file);
     }
-    lone_info::set(&deps.store, request, &offered)?;
+    lone_info::set(&deps.store, &request.id, &offered)?;
     Ok(has_any)
 }
 
-/// Whether a request lists the video with its details, and the file could not bring it onto a public list either.
-fn is_listed(deps: &Deps, described: &Described) -> Result<bool, StoreError> {
+/// Whether a request lists the video with its details, and the file could not bring it into the chosen group or onto a public
+/// list either.
+fn is_listed(deps: &Deps, described: &Described, chosen: Option<&GroupId>) -> Result<bool, StoreError> {
     let (catalogue, Described { id, details, reach }) = (&deps.catalogue, described);
     let Some(video) = catalogue.video(id)?.filter(|video| !video.requests.is_empty()) else {
         return Ok(false);
     };
+    if chosen.is_some_and(|group| !video.groups.contains(group) && *reach >= needed_reach(deps, group)) {
+        return Ok(false);
+    }
     for group in video.groups.iter().filter(|group| catalogue.groups().is_public(group)) {
         if *reach == Reach::PublicGroup && curation::wanted(catalogue, group, id)?.is_none() {
             return Ok(false);
         }
     }
     Ok(details.title.is_none() || video.title != id.as_str())
+}
+
+fn needed_reach(deps: &Deps, group: &GroupId) -> Reach {
+    match deps.catalogue.groups().is_public(group) {
+        _ if *group == deps.audience.local() => Reach::Household,
+        true => Reach::PublicGroup,
+        false => Reach::PrivateGroup,
+    }
 }
 
 /// `None` if the file names no video of a site, or is only for its owner. This blocks.

@@ -90,3 +90,19 @@ async fn public_missing_videos_reach_the_visitors_of_a_follower_until_a_copy_arr
         .unwrap();
     assert!(member.get_as_admin("/api/v1/videos/niconico%3Asm93").await.is_err());
 }
+
+#[tokio::test]
+async fn a_video_that_the_household_misses_can_be_added_to_a_group() {
+    let fixture = fixture().await.unwrap();
+    fixture.set_error("sm91", Some("removed"));
+    let nodes = [Node::at(&fixture).await.unwrap()];
+    form_group(&nodes).await;
+    let [member] = &nodes;
+    let group = member.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
+    let dir = tempfile::tempdir().unwrap();
+    write_info(dir.path(), "sm91", "Kettle", ("availability", json!("public")));
+    let path = dir.path().to_str().unwrap();
+    member.cli_json(&["import", path, "--household", "--add-missing"]).await.unwrap();
+    member.cli_json(&["import", path, "--group", GROUP, "--add-missing"]).await.unwrap();
+    until_listed(member, &group, &["niconico:sm91"]).await;
+}
