@@ -18,7 +18,7 @@ use horahora_system::clock;
 
 use super::{
     adult_marks, audiences,
-    catalogue::{Captures, Catalogue, Transaction, creators::describe, site_states, tags},
+    catalogue::{Captures, Catalogue, Transaction, creators::describe, site_states},
     counting, curation, donations,
     events::Event,
     failures, group_measures,
@@ -64,7 +64,7 @@ impl Catalogue {
         let Some(view) = self.groups.get(&entry.group) else { return Ok(()) };
         let role = counting::role_of_stored(self, &view, entry, tx)?;
         match body {
-            Body::Capture(_) | Body::Listing(_) if role.is_none() => Ok(()),
+            Body::Capture(_) | Body::Listing(_) | Body::Tags(_) if role.is_none() => Ok(()),
             Body::Capture(capture) => {
                 publications::record(&self.store, entry, body, tx)?;
                 donations::apply_capture(self, capture, tx)?;
@@ -72,9 +72,12 @@ impl Catalogue {
             }
             Body::Withdrawal(_) | Body::Recall(_) => publications::record(&self.store, entry, body, tx),
             Body::Listing(listing) => listings::apply_own(self, entry, listing, tx),
+            Body::Tags(_) => {
+                curation::tag_edits::record(entry, tx);
+                Ok(())
+            }
             Body::Profile(_)
             | Body::Rendition(_)
-            | Body::Tags(_)
             | Body::Owners(_)
             | Body::Handover(_)
             | Body::MissingParts(_)
@@ -142,7 +145,7 @@ impl Catalogue {
                 group_measures::record(entry, measure, tx);
                 measures::record(store, entry.node, measure, tx)?;
             }
-            (Body::Tags(body), _) => tags::apply(self, (entry.at, entry.node), Some(entry.group), body, tx)?,
+            (Body::Tags(body), _) => curation::tag_edits::apply(self, entry, body, tx)?,
             (Body::Curation(body), _) => {
                 curation::rows::record(entry, body, tx);
                 donations::apply_statement(self, (&entry.group, role), body, tx)?;

@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     apply::request_rows,
     catalogue::{Catalogue, Transaction},
+    curation::tag_edits,
     group_mirrors::index,
     groups::{View, feed_of, place},
     stored_entries::{self, StoredEntry},
@@ -181,6 +182,7 @@ pub(crate) fn settle(catalogue: &Catalogue, group: &GroupId) -> Result<(), Store
     changed.iter().for_each(|changed| tx.put(&RIGHTS, &feed_key(&changed.feed), &changed.after));
     store.drop_unchanged(&mut tx)?;
     tx.commit()?;
+    tag_edits::settle(catalogue, &view, &mut tx)?;
     catalogue.approvals.note_change(&view);
     Ok(())
 }

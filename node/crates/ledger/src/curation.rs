@@ -3,7 +3,7 @@
 //!
 //! `rows` stores every statement of a member, and `rules` decides which of them count. `curated` is the result for one group, with
 //! the `classes` of equal tags and creators. `snapshot` keeps the results of all groups in memory, except those about
-//! `wanted` videos. `writing` publishes statements.
+//! `wanted` videos. `writing` publishes statements. `tag_edits` lets a revert also undo a member's edits of tags.
 
 use std::sync::Arc;
 
@@ -17,6 +17,7 @@ mod curated;
 pub(crate) mod rows;
 mod rules;
 mod snapshot;
+pub(crate) mod tag_edits;
 #[cfg(test)]
 mod tests;
 mod wanted;
@@ -27,6 +28,7 @@ pub use curated::{Curated, Donation, List};
 pub use rules::tag_key;
 pub(crate) use snapshot::SnapshotCache;
 pub use snapshot::{Changed, Snapshot};
+pub use tag_edits::{ChangeCounts, change_counts};
 pub use wanted::{Wanted, wanted, wanted_videos};
 pub use writing::{has_video, inherit, last_entries, may_curate, may_name, publish};
 pub(crate) use writing::{hide_taken_back, is_permitted};

@@ -57,6 +57,7 @@ pub use remote::{
 use self::{confirmation::Doubt, run_record::RunRecord};
 use crate::{
     catalogue::{Catalogue, Transaction},
+    curation::tag_edits,
     groups::Groups,
     permits::Permit,
 };
@@ -332,6 +333,9 @@ impl Feeds {
         drop(own);
         for (group, fact) in facts {
             remote::apply_facts(self, &group, vec![fact])?;
+        }
+        for group in groups {
+            tag_edits::follow_reverts(&self.catalogue, group, std::slice::from_ref(&body))?;
         }
         self.moved.send_replace(());
         let body = Arc::new(body);

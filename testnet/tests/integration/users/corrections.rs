@@ -205,3 +205,38 @@ async fn a_public_video_has_its_groups_corrections_on_a_member_and_no_private_ta
         assert_eq!(private["tags"], json!(["tea", "samovar"]));
     }
 }
+
+#[tokio::test]
+async fn tags_reach_a_governed_group_only_from_named_members_and_admins_can_undo_them() {
+    fixture().await.unwrap();
+    let (admin, member) = tokio::join!(Node::start(&["--encoders", "0"]), Node::start(&["--encoders", "0"]));
+    let (admin, member) = (admin.unwrap(), member.unwrap());
+    admin.cli_json(&["group", "create", "open", "--public"]).await.unwrap();
+    let ticket = admin.cli_json(&["invite", "--group", "open"]).await.unwrap();
+    member.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let _folder = import(&admin, "open", &[("sm11", "Morning", "tea", ("1", "Alice"))]).await;
+    until_found(&member, "q=morning", 1).await;
+    let retag = async |add: &str, remove: &[&str]| {
+        let tags = json!({ "videos": ["niconico:sm11"], "add": [add], "remove": remove });
+        member.post("/api/v1/tags", &tags).await.unwrap().error_for_status().unwrap();
+    };
+    retag("unnamed", &[]).await;
+    until_found(&member, "q=tag:unnamed", 1).await;
+
+    let node = member.id().await.unwrap();
+    admin.cli_json(&["group", "curators", "open", "--add", &node]).await.unwrap();
+    // The title follows the naming in the admin's feed.
+    correct(&admin, "open", &["title", "sm11", "Sunrise"]).await;
+    until_found(&member, "q=sunrise", 1).await;
+    retag("samovar", &["tea"]).await;
+    let until_edited = async |is_edited: bool| {
+        until_found(&admin, "q=tag:samovar", u64::from(is_edited)).await;
+        until_found(&admin, "q=tag:tea", u64::from(!is_edited)).await;
+    };
+    until_edited(true).await;
+    until_found(&admin, "q=tag:unnamed", 0).await;
+    admin.cli_json(&["group", "curators", "open", "--undo", &node, "--yes"]).await.unwrap();
+    until_edited(false).await;
+    admin.cli_json(&["group", "curators", "open", "--restore", &node]).await.unwrap();
+    until_edited(true).await;
+}

@@ -12,7 +12,7 @@ use horahora_storage::db::StoreError;
 use crate::{
     adult_marks,
     apply::{admission, comments, listings, publications, request_rows},
-    catalogue::{Catalogue, Transaction, site_states, tags},
+    catalogue::{Catalogue, Transaction, site_states},
     curation,
     events::Event,
     failures,
@@ -78,16 +78,7 @@ pub(super) fn undo(
                 measures::forget(entry.node, measure, tx);
             }
         }
-        Body::Tags(body) => {
-            for video in &body.videos {
-                tags::forget(
-                    catalogue,
-                    video,
-                    &|group, node| (group, node) == (entry.group, entry.node),
-                    tx,
-                )?;
-            }
-        }
+        Body::Tags(body) => curation::tag_edits::undo(catalogue, entry, body, tx)?,
         Body::Curation(body) => curation::rows::undo(entry, body, tx),
         Body::AdultMark(mark) => adult_marks::undo(store, entry, mark, tx)?,
         Body::Failure(failure) => failures::undo(failure, tx),

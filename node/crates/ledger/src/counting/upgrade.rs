@@ -17,6 +17,7 @@ use super::{apply_again, role_of_stored, undo};
 use crate::{
     apply::{comments, listings, publications, recall, request_rows, requests},
     catalogue::{Catalogue, TAGS, Transaction, site_states, tags},
+    curation::tag_edits,
     feeds::repeats,
     group_measures,
     groups::{Groups, View},
@@ -29,8 +30,8 @@ use crate::{
 const DONE: Table<bool> = Table::named("counted_feeds");
 const DONE_KEY: &[u8] = b"upgraded";
 /// The kinds of entries that the last release has only stored, or of which it has kept too little.
-const NEW_KINDS: [&str; 7] =
-    ["ratings", "request-filter", "list-count", "failure", "verdict", "block", "curation"];
+const NEW_KINDS: [&str; 8] =
+    ["ratings", "request-filter", "list-count", "failure", "verdict", "block", "curation", "tags"];
 /// Has a row under [`NEW_KINDS_PREFIX`] and each of these kinds once its entries were applied.
 const NEW_KINDS_PREFIX: &str = "applied/";
 /// Rows per database read.
@@ -109,6 +110,7 @@ pub(crate) fn apply_new_kinds(catalogue: &Catalogue) -> Result<(), StoreError> {
             tx.commit_if_full()?;
         }
         tx.commit()?;
+        tag_edits::settle(catalogue, &view, &mut tx)?;
         catalogue.approvals.note_change(&view);
     }
     due.iter().for_each(|kind| tx.put(&DONE, &marker(kind), &true));

@@ -13,7 +13,10 @@ use horahora_storage::db::{Batch, Changes, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 
 use super::rules::{self, Key};
-use crate::{catalogue::Catalogue, groups::key_of};
+use crate::{
+    catalogue::Catalogue,
+    groups::{View, key_of},
+};
 
 const NAME: &str = "curation";
 /// Under `group ‖ section ‖ hash of the statement's key ‖ key of the entry`.
@@ -67,7 +70,7 @@ pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Resul
     }
     wanted_keys(store, group)?.iter().for_each(|key| batch.remove(&WANTED, key));
     mark_changed(group, batch);
-    Ok(())
+    super::tag_edits::forget(store, group, batch)
 }
 
 /// Marks the table for its followers once the batch is written, because a group's roles or mirrors have changed. No row has this key.
@@ -94,6 +97,12 @@ pub(crate) fn latest_time(
 pub(crate) fn feeds(store: &Store, group: &GroupId) -> Result<BTreeSet<FeedId>, StoreError> {
     let feed = |row: &StatementRow| FeedId { group: *group, node: row.node, incarnation: row.incarnation };
     Ok(of_group(store, group)?.iter().map(feed).collect())
+}
+
+/// The reverts in effect. This reads only the statements about members.
+pub(super) fn reverts(store: &Store, view: &View) -> Result<rules::Reverts, StoreError> {
+    let rows = read(store, &STATEMENTS, &section_prefix(&view.id, ABOUT_MEMBERS))?;
+    Ok(rules::decide(&view.group, rows).reverts)
 }
 
 pub(super) fn of_group(store: &Store, group: &GroupId) -> Result<Vec<StatementRow>, StoreError> {

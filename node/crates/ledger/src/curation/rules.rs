@@ -133,7 +133,12 @@ pub(super) fn decide(group: &Group, mut rows: Vec<StatementRow>) -> Decided {
 }
 
 pub(super) fn is_reverted(reverts: &Reverts, row: &StatementRow) -> bool {
-    is_revertible(row) && reverts.get(&row.node).is_some_and(|last| covers(last, &row.place()))
+    is_revertible(row) && is_within(reverts, &row.place())
+}
+
+/// Whether the revert of an entry's writer covers the entry.
+pub(super) fn is_within(reverts: &Reverts, place: &Place) -> bool {
+    reverts.get(&place.node).is_some_and(|last| covers(last, place))
 }
 
 impl Rights {

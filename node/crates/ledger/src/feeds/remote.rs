@@ -144,6 +144,7 @@ impl Feeds {
         if new > 0 {
             let changed = !facts.is_empty();
             apply_facts(self, &id.group, facts)?;
+            curation::tag_edits::follow_reverts(&self.catalogue, &id.group, &applied)?;
             self.moved.send_replace(());
             for body in applied {
                 // An error only means that there are no receivers.

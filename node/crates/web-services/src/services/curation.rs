@@ -2,13 +2,13 @@
 //!
 //! A statement is signed by the node and reaches the whole group, so only the node's admins act. Moderators decide for one node.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use axum::http::StatusCode;
 use horahora_accounts::Rank;
 use horahora_ledger::{
     catalogue::Catalogue,
-    curation::{self, Curated},
+    curation::{self, ChangeCounts, Curated},
     feeds::{Feeds, MembershipError},
     groups::View,
 };
@@ -42,6 +42,11 @@ impl Curation {
     /// The statements in effect in a group. They name videos and creators that a viewer may not see.
     pub(crate) fn of(&self, group: &GroupId) -> Result<Arc<Curated>, ApiError> {
         Ok(curation::of(&self.catalogue, group)?)
+    }
+
+    /// The present and former members that have made changes in a group.
+    pub(crate) fn change_counts(&self, group: &GroupId) -> Result<BTreeMap<NodeId, ChangeCounts>, ApiError> {
+        Ok(curation::change_counts(&self.catalogue, group)?)
     }
 
     /// Whether a viewer may correct tags, creators and titles in a group, and edit its lists.
@@ -107,8 +112,8 @@ impl Curation {
         self.publish(caller, group, vec![Statement::Curator { node, is_named, last }]).await
     }
 
-    /// Undoes the statements of a present or former member that this node has received, and returns their number. The values that
-    /// they replaced return. The member keeps its rights.
+    /// Undoes the statements and edits of tags that this node has received from a present or former member, and returns their
+    /// number. The values that they replaced return. The member keeps its rights.
     ///
     /// # Errors
     /// 403 `not-allowed`, 404 `unknown-group` and `unknown-node`.
@@ -117,7 +122,7 @@ impl Curation {
         if !self.check(caller, group, true)?.group.has_been_member(&node) {
             return Err(unknown_member());
         }
-        let count = self.of(group)?.writers.get(&node).copied().unwrap_or(0);
+        let count = self.change_counts(group)?.get(&node).map_or(0, |counts| counts.revertible);
         let last = curation::last_entries(&self.feeds, group, &node).await?;
         self.publish(caller, group, vec![Statement::Revert { node, last }]).await?;
         Ok(count)
@@ -135,11 +140,11 @@ impl Curation {
         node: NodeId,
     ) -> Result<usize, ApiError> {
         self.check(caller, group, true)?;
-        let curated = self.of(group)?;
-        if curated.is_reverted(&node) {
+        let count = self.change_counts(group)?.get(&node).map_or(0, |counts| counts.reverted);
+        if self.of(group)?.is_reverted(&node) {
             self.publish(caller, group, vec![Statement::Revert { node, last: Vec::new() }]).await?;
         }
-        Ok(curated.reverted.get(&node).copied().unwrap_or(0))
+        Ok(count)
     }
 
     /// The group, if the caller may write in it.

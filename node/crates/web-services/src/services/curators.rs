@@ -37,10 +37,9 @@ pub struct Curator {
 impl Curators {
     /// All of them, by name.
     pub fn of(&self, view: &View) -> Result<Vec<Curator>, ApiError> {
-        let curated = self.curation.of(&view.id)?;
+        let (curated, counts) = (self.curation.of(&view.id)?, self.curation.change_counts(&view.id)?);
         let members = view.group.members.keys().filter(|node| view.group.counts(node));
-        let nodes: BTreeSet<NodeId> =
-            members.chain(curated.writers.keys()).chain(curated.reverted.keys()).copied().collect();
+        let nodes: BTreeSet<NodeId> = members.chain(counts.keys()).copied().collect();
         let curator = |node: NodeId| {
             let (role, is_named) = (view.group.role(&node), curated.curators.contains(&node));
             let is_entitled = is_named || role == Some(Role::Admin) || !view.group.is_governed();
@@ -50,8 +49,8 @@ impl Curators {
                 role,
                 is_named,
                 may_curate: is_entitled && view.group.counts(&node),
-                changes: curated.writers.get(&node).copied().unwrap_or(0),
-                undone: curated.reverted.get(&node).copied().unwrap_or(0),
+                changes: counts.get(&node).map_or(0, |counts| counts.revertible),
+                undone: counts.get(&node).map_or(0, |counts| counts.reverted),
             }
         };
         let mut all: Vec<Curator> = nodes.into_iter().map(curator).collect();

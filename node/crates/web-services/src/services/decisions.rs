@@ -149,7 +149,7 @@ impl Decisions {
         let done = ActionText::new(|| {
             tr(key).with("add", &more).with("remove", &less).with("of", self.videos.describe_selection(&ids))
         });
-        self.measures.retag(ids, add, remove).await?;
+        self.measures.retag(ids, add, remove, viewer.role == Some(Rank::Admin)).await?;
         Ok(done)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_ledger::catalogue::tags;
+use horahora_ledger::{catalogue::tags, curation};
 use horahora_protocol::{
     VideoId,
     entry::Body,
@@ -19,7 +19,8 @@ use super::{MeasureError, Measures};
 const ENTRY_VIDEOS: StepLimit = StepLimit::new("retagged videos", limits::SUBJECTS, 1..=4);
 
 impl Measures {
-    /// Adds and removes tags of videos. The change is sent to their groups.
+    /// Adds and removes tags of videos. The change is sent to their groups. A group whose admins govern gets it only from
+    /// an admin of a node that may curate.
     ///
     /// # Errors
     /// If there are no tags, or too many or too long ones, or the change could not be published.
@@ -29,6 +30,7 @@ impl Measures {
         videos: Vec<VideoId>,
         add: Vec<String>,
         remove: Vec<String>,
+        is_admin: bool,
     ) -> Result<(), MeasureError> {
         let tags = Tags { v: 1, videos: Vec::new(), add, remove };
         if tags.add.is_empty() && tags.remove.is_empty() {
@@ -40,8 +42,16 @@ impl Measures {
             ));
         }
         let mut places = BTreeMap::<Vec<GroupId>, Vec<VideoId>>::new();
+        let mut closed = Vec::new();
+        for view in self.catalogue.groups().all() {
+            if view.group.is_governed() && !(is_admin && curation::may_curate(&self.catalogue, &view)?) {
+                closed.push(view.id);
+            }
+        }
         for id in videos {
-            places.entry(self.groups_of(&Target::Video(id.clone())).await?).or_default().push(id);
+            let mut groups = self.groups_of(&Target::Video(id.clone())).await?;
+            groups.retain(|group| !closed.contains(group));
+            places.entry(groups).or_default().push(id);
         }
         for (groups, videos) in places {
             for videos in videos.chunks(ENTRY_VIDEOS.get()) {

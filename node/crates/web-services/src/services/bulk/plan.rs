@@ -1,6 +1,6 @@
 //! The options of an action for many videos. They are checked once, before the work starts.
 
-use horahora_accounts::{Accounts, ListChange, PersonalList};
+use horahora_accounts::{Accounts, ListChange, PersonalList, Rank};
 use horahora_protocol::{NodeId, limits};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -35,7 +35,7 @@ pub(super) enum CheckedAction {
     Keep,
     Delete,
     Hide,
-    Tag,
+    Tag { is_admin: bool },
     PersonalList(PersonalList),
     Playlist { owner: NodeId, id: String },
     Move(Move),
@@ -58,8 +58,8 @@ pub(super) async fn plan(
         BulkAction::Hide => Ok(CheckedAction::Hide),
         BulkAction::Tag => {
             // Without videos, this only checks the tags.
-            work.measures.retag(Vec::new(), options.add.clone(), options.remove.clone()).await?;
-            Ok(CheckedAction::Tag)
+            work.measures.retag(Vec::new(), options.add.clone(), options.remove.clone(), false).await?;
+            Ok(CheckedAction::Tag { is_admin: caller.rank == Some(Rank::Admin) })
         }
         BulkAction::List => list(&work.accounts, caller, options).await,
         BulkAction::Move => Ok(CheckedAction::Move(Move::new(&work.mover, options).await?)),

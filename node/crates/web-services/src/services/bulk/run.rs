@@ -166,7 +166,7 @@ impl Run {
             CheckedAction::Delete => step.cleared.push(self.clear(video, &row).await?),
             // Hiding would replace the takedown.
             CheckedAction::Hide => self.check_taken_down(&row)?,
-            CheckedAction::Tag => {}
+            CheckedAction::Tag { .. } => {}
             CheckedAction::Keep => {
                 self.check_taken_down(&row)?;
                 work.videos.keep(&row).await?;
@@ -185,7 +185,7 @@ impl Run {
         }
         if matches!(
             self.plan,
-            CheckedAction::Delete | CheckedAction::Hide | CheckedAction::Tag | CheckedAction::Move(_)
+            CheckedAction::Delete | CheckedAction::Hide | CheckedAction::Tag { .. } | CheckedAction::Move(_)
         ) {
             step.rows.push(row.into_row());
         } else {
@@ -224,8 +224,8 @@ impl Run {
                 let decisions: Vec<_> = videos.iter().map(hide).collect();
                 work.measures.decide_all(decisions).await?;
             }
-            CheckedAction::Tag => {
-                work.measures.retag(videos, options.add.clone(), options.remove.clone()).await?
+            CheckedAction::Tag { is_admin } => {
+                work.measures.retag(videos, options.add.clone(), options.remove.clone(), is_admin).await?
             }
             CheckedAction::Move(moving) => refused = moving.finish(&work.mover, rows).await?,
             CheckedAction::Keep | CheckedAction::PersonalList(_) | CheckedAction::Playlist { .. } => {}
@@ -309,11 +309,13 @@ impl Run {
         let (add, remove) = (self.options.add.join(", "), self.options.remove.join(", "));
         match self.plan {
             CheckedAction::Hide => tr("did-hide").with("what", videos).with("why", reason),
-            CheckedAction::Tag if remove.is_empty() => tr("did-tags-add").with("add", add).with("of", videos),
-            CheckedAction::Tag if add.is_empty() => {
+            CheckedAction::Tag { .. } if remove.is_empty() => {
+                tr("did-tags-add").with("add", add).with("of", videos)
+            }
+            CheckedAction::Tag { .. } if add.is_empty() => {
                 tr("did-tags-remove").with("remove", remove).with("of", videos)
             }
-            CheckedAction::Tag => {
+            CheckedAction::Tag { .. } => {
                 tr("did-tags-both").with("add", add).with("remove", remove).with("of", videos)
             }
             CheckedAction::Move(_) => tr("did-visibility").with("what", videos),
