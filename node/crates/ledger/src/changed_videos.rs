@@ -122,7 +122,7 @@ impl ChangedVideos {
     pub fn take(&mut self) -> Result<Scope, StoreError> {
         // A writer may have stored only a part of its changes.
         drop(self.catalogue.store.changing());
-        let rules = self.current_rules();
+        let rules = rules_of(&self.catalogue);
         let today = clock::maintenance_day(clock::now());
         self.needs_pass |= std::mem::replace(&mut self.rules, rules) != rules;
         self.needs_pass |= std::mem::replace(&mut self.maintenance_day, today) != today;
@@ -140,19 +140,6 @@ impl ChangedVideos {
     pub fn passed(&mut self, begun: Timestamp, videos: usize) {
         let now = clock::steady();
         self.earliest = [now.ms_since(begun) * PAUSE_FACTOR, slow_pause_ms(videos)].map(|ms| now.plus_ms(ms));
-    }
-
-    fn current_rules(&self) -> blake3::Hash {
-        let catalogue = &self.catalogue;
-        let mut hash = blake3::Hasher::new();
-        hash.update(&catalogue.measures().number().to_be_bytes());
-        hash.update(&[u8::from(catalogue.public_pause.is_on())]);
-        for view in catalogue.groups().all() {
-            let roles =
-                [catalogue.groups().takes_part(&view), catalogue.volunteering.get(&view.id).is_some()];
-            hash.update(&view.group.digest()).update(&roles.map(u8::from));
-        }
-        hash.finalize()
     }
 
     fn videos_of(&self, subjects: Vec<Subject>) -> Result<BTreeSet<VideoId>, StoreError> {
@@ -200,6 +187,18 @@ impl Scope {
             }
         }
     }
+}
+
+/// The state of all groups and measures.
+pub(crate) fn rules_of(catalogue: &Catalogue) -> blake3::Hash {
+    let mut hash = blake3::Hasher::new();
+    hash.update(&catalogue.measures().number().to_be_bytes());
+    hash.update(&[u8::from(catalogue.public_pause.is_on())]);
+    for view in catalogue.groups().all() {
+        let roles = [catalogue.groups().takes_part(&view), catalogue.volunteering.get(&view.id).is_some()];
+        hash.update(&view.group.digest()).update(&roles.map(u8::from));
+    }
+    hash.finalize()
 }
 
 fn subject(key: &[u8]) -> Option<Subject> {

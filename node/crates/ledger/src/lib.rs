@@ -41,6 +41,7 @@ pub mod offers;
 pub mod permits;
 pub mod public_groups;
 pub mod ratings;
+pub mod reuse;
 pub mod sole_viewers;
 pub mod source_rules;
 mod stored_entries;

@@ -34,6 +34,7 @@ mod flusher;
 mod indexes;
 mod migrate;
 mod record;
+mod revision;
 mod stamps;
 mod trees;
 
@@ -204,6 +205,7 @@ pub struct Store {
     holdings: Changes,
     captures: Changes,
     followers: Arc<Mutex<Vec<Follower>>>,
+    writes: revision::WriteCounter,
     /// Cancelled once a write has failed.
     failed: CancellationToken,
     /// Notifies after each write to [`ACCESS_TABLES`].
@@ -254,6 +256,7 @@ impl Store {
             holdings: Changes::default(),
             captures: Changes::default(),
             followers: Arc::default(),
+            writes: revision::WriteCounter::default(),
             access: watch::Sender::new(()),
             max_pace: Pace::Urgent,
             failed: CancellationToken::new(),
@@ -510,6 +513,7 @@ impl Store {
             }
         });
         written.map_err(|error| self.mark_failed(error.into()))?;
+        self.writes.note(&batch);
         let changed = batch.tables();
         if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
             self.access.send_replace(());
@@ -541,6 +545,12 @@ impl Store {
         follower.changes.follow();
         self.followers.lock().push(follower.clone());
         follower.changes
+    }
+
+    /// A number that grows with every write that can change a figure about the archive.
+    #[must_use]
+    pub fn revision(&self) -> u64 {
+        self.writes.get()
     }
 
     /// Ids of videos whose data in lists has changed.
