@@ -119,9 +119,8 @@ pub(crate) async fn show(
     if let Some(own) = known.as_ref().filter(|one| one.run_by.is_none()) {
         return Ok(Json(describe(&names, &visibility, viewer, own, warning)));
     }
-    let remaining = handovers.sole_copies((view.id, node)).await?;
-    let sole_videos = remaining.len() as u64;
-    let mut progress = Progress::new(Stage::Cancelled, remaining);
+    let sole = handovers.sole_copies((view.id, node)).await?;
+    let mut progress = Progress::new(Stage::Cancelled, Vec::new());
     let run_by = known.as_ref().and_then(|one| one.run_by);
     // The handover may have ended while the videos were counted.
     if !memberships.group(&group)?.group.counts(&node) {
@@ -129,8 +128,15 @@ pub(crate) async fn show(
     } else if let Some(HandoverStatus { progress: Progress { stage, obstacle, offline, .. }, .. }) = known {
         progress = Progress { stage, obstacle, offline, ..progress };
     }
-    let status = HandoverStatus { node, run_by, is_demotion: false, sole_videos, progress };
-    Ok(Json(describe(&names, &visibility, viewer, &status, warning)))
+    let status = HandoverStatus { node, run_by, is_demotion: false, sole_videos: sole.videos, progress };
+    Ok(Json(HandoverProgress {
+        videos: sole.videos,
+        remaining: sole.videos,
+        bytes: sole.bytes,
+        remaining_bytes: sole.bytes,
+        examples: named(&visibility, viewer, sole.examples.iter().take(MAX_NAMED)),
+        ..describe(&names, &visibility, viewer, &status, warning)
+    }))
 }
 
 pub(crate) async fn cancel(

@@ -382,6 +382,7 @@ fn videos() -> Vec<Op> {
             .paged()
             .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
             .fails(400, "bad-safety")
+            .fails(403, "rank-needed")
             .gives::<Page<Video>>(200),
         get("/api/v1/videos/{video}", Watching.of(Subject::Video), videos::video).gives::<VideoInFull>(200),
         delete("/api/v1/videos/{video}", Admin.of(Subject::Video), deletion::start)
@@ -1329,7 +1330,8 @@ fn one_group() -> Vec<Op> {
         get("/api/v1/groups/{group}/outlook", Watching.of(Subject::Group), groups::outlook)
             .asks("copies", number(0, None))
             .gives::<Outlook>(200)
-            .fails(403, "not-a-member"),
+            .fails(403, "not-a-member")
+            .fails(429, "too-much"),
         get("/api/v1/groups/{group}/rules", Watching.of(Subject::Group), approvals::rules)
             .gives::<Rules>(200),
         post("/api/v1/groups/{group}/rules", Admin.of(Subject::Group), approvals::set_rules)

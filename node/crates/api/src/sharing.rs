@@ -17,6 +17,7 @@ use horahora_web_services::{
     services::{
         file_audiences::FileAudiences,
         memberships::Memberships,
+        public_count::PublicCount,
         publishing::{AudienceChange, NewAudience, Publishing},
         videos::Videos,
     },
@@ -37,11 +38,12 @@ const MAX_NAMED: usize = 50;
 pub(crate) async fn show(
     known: Service<Groups>,
     names: Service<Names>,
+    public_count: Service<PublicCount>,
     sharing: Service<Sharing>,
     visibility: Service<VisibilityRules>,
     CurrentViewer(viewer): CurrentViewer,
 ) -> Result<Json<PublicContent>, ApiError> {
-    let content = sharing.public_content().await?;
+    let content = public_count.exact().await?;
     let groups = content.groups.iter().filter_map(|(id, counted)| {
         let view = known.get(id)?;
         let GroupContent { videos, personal, requests } = *counted;

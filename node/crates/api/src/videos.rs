@@ -5,10 +5,10 @@ use horahora_accounts::Rank;
 use horahora_archive::{
     jobs::Jobs,
     requests::Requests,
-    safety::{Assessment, Safety, SafetyState, VersionCopies},
+    safety::{Assessment, List, Safety, SafetyState, VersionCopies},
 };
 use horahora_ledger::{
-    catalogue::Footprint, events::Events, groups::Groups, in_progress::CapturesInProgress,
+    catalogue::Footprint, events::Events, groups::Groups, in_progress::CapturesInProgress, reuse::Freshness,
 };
 use horahora_plan::{Action, Plan};
 use horahora_protocol::{
@@ -65,8 +65,9 @@ pub(crate) async fn videos(
     let (after, limit) = query.read()?;
     let (rows, next) = match filter.read()? {
         Some(safety) => {
+            let lists = (vec![List::State(safety), List::Uncounted(safety)], Freshness::Latest);
             copies
-                .videos_where(viewer, after, limit, move |_, _, found| state_of(found) == Some(safety))
+                .videos_where(viewer, lists, after, limit, move |_, _, found| state_of(found) == Some(safety))
                 .await?
         }
         None => videos.page(viewer, after.as_deref(), limit)?,

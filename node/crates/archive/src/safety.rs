@@ -18,6 +18,7 @@ use horahora_ledger::{
     handovers::{self, Leaving},
     leftovers::is_leftover,
     losses,
+    reuse::{Freshness, Revision},
 };
 use horahora_net::Net;
 pub use horahora_plan::SafetyState;
@@ -40,6 +41,7 @@ mod consent;
 mod decisions;
 mod demand;
 mod encrypted;
+mod lists;
 mod pending;
 mod rules;
 mod sole_copies;
@@ -52,6 +54,7 @@ pub use demand::Demand;
 pub use encrypted::{
     EncryptedCopy, EncryptedState, PHRASE_SAVED, PHRASE_SAVED_KEY, is_phrase_saved, is_shared,
 };
+pub use lists::{List, Lists};
 pub use pending::{Pending, PendingTotals};
 use rules::{Fate, VersionFacts};
 pub use sole_copies::SoleCopies;
@@ -136,6 +139,12 @@ impl Assessment {
         self.versions.iter().any(|copies| copies.is_leftover && !copies.holders.is_empty())
     }
 
+    /// Whether the video counts for its state in the totals.
+    #[must_use]
+    pub fn is_counted(&self) -> bool {
+        self.is_ours && !self.is_deleted && !self.is_leftover()
+    }
+
     /// Whether any version has a complete copy.
     #[must_use]
     pub fn has_any_copy(&self) -> bool {
@@ -181,6 +190,8 @@ pub struct Safety {
     quota: StorageQuota,
     started: Timestamp,
     latest: Arc<Mutex<Option<Arc<Summary>>>>,
+    /// Held while a request counts, so that simultaneous requests share one pass.
+    counting: Arc<Mutex<()>>,
     /// Notified when a page has got an old summary.
     outdated: Arc<Notify>,
     is_searching: Arc<AtomicBool>,
@@ -200,6 +211,7 @@ impl Safety {
             quota,
             started: clock::steady(),
             latest: Arc::default(),
+            counting: Arc::default(),
             outdated: Arc::default(),
             is_searching: Arc::default(),
         };
@@ -272,17 +284,41 @@ impl Safety {
 
     /// Counts the states of all videos. This blocks; a large archive returns a result that may be some minutes old.
     pub fn summary(&self) -> Result<Arc<Summary>, StoreError> {
-        summary::cached(self, false)
+        self.summary_with(Freshness::Recent)
+    }
+
+    /// The same with another limit for its age.
+    pub fn summary_with(&self, freshness: Freshness) -> Result<Arc<Summary>, StoreError> {
+        summary::cached(self, freshness)
     }
 
     /// The same for pages that must not wait: a large archive returns the latest result.
     pub fn quick_summary(&self) -> Result<Arc<Summary>, StoreError> {
-        summary::cached(self, true)
+        summary::quick(self)
     }
 
     /// Makes a new summary, and passes each archived video to `visit`. This blocks.
     pub fn count_all(&self, visit: &mut summary::Visit<'_>) -> Result<Arc<Summary>, StoreError> {
         summary::count(self, false, visit)
+    }
+
+    /// Adds a changed video to the lists of the latest summary. Its totals stay as they are.
+    pub fn update_lists(&self, video: &VideoRow, assessment: &Assessment) {
+        if let Some(summary) = self.latest.lock().as_ref() {
+            summary.lists.add_later(&video.id, video.added, List::all_of(assessment));
+        }
+    }
+
+    /// Changes with every fact that an assessment reads.
+    pub fn revision(&self) -> Result<Revision, StoreError> {
+        let census = self.census();
+        let mut facts = vec![u8::from(census.has_disk), u8::from(self.is_searching())];
+        facts.extend(self.catalogue.blobs().packs().count_unmounted().to_be_bytes());
+        facts.extend(decisions::sent_until(&census)?.map_or(u64::MAX, |until| until.0).to_be_bytes());
+        for view in self.catalogue.groups().all() {
+            facts.extend(view.group.members.keys().map(|node| u8::from(census.counts(&view.id, node))));
+        }
+        Ok(Revision::of(&self.catalogue).with(&facts))
     }
 
     /// The videos that had no copy at the last summary, however old. This counts nothing.

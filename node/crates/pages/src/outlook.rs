@@ -1,6 +1,6 @@
 //! A text that estimates the disk space and time for a number of extra copies.
 
-use horahora_ledger::groups::View;
+use horahora_ledger::{groups::View, reuse::Freshness};
 use horahora_system::disk::size;
 use horahora_user_actions::services::names::Names;
 use horahora_web::tr;
@@ -20,7 +20,7 @@ pub(super) async fn outlook_words(
     view: &View,
     copies: u32,
 ) -> Result<Vec<String>, ApiError> {
-    let outlook = memberships.outlook(view, copies).await?;
+    let outlook = memberships.outlook(view, copies, Freshness::Current).await?;
     let mut message = vec![tr("outlook-lead").with("n", copies.saturating_add(1)).to_string()];
     for part in &outlook.fetched {
         let text = tr("outlook-fetches").with("node", names.node(&part.node));

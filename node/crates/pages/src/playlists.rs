@@ -49,7 +49,9 @@ pub(crate) async fn page(
     let (results, _) = results(&services.result_grid, &visit, &Scope::Playlist(playlist.id), &query).await?;
     let id = playlist.id.to_string();
     let totals = services.browsing.totals(CollectionKind::Playlists, &id, *viewer).await?;
-    let first = playable(&services.visibility, *viewer, playlist.videos.iter(), 1)?;
+    // Otherwise a long playlist whose videos all wait would be read to its end.
+    let has_videos = totals.is_some() || !results.videos.is_empty();
+    let first = playable(&services.visibility, *viewer, playlist.videos.iter().filter(|_| has_videos), 1)?;
     let page = PlaylistPage {
         frame: page_frame(&services.frames, headers),
         name: playlist.name,

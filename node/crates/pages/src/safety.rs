@@ -5,12 +5,15 @@ use horahora_accounts::Rank;
 use horahora_archive::{
     jobs::Jobs,
     safety::{
-        ArchiveState, Assessment, Census, Safety, SafetyState, Summary,
+        ArchiveState, Assessment, Census, List, Safety, SafetyState, Summary,
         undecided::{Cause, Undecided},
     },
     sharing::Sharing,
 };
-use horahora_ledger::feeds::{Feeds, MembershipError};
+use horahora_ledger::{
+    feeds::{Feeds, MembershipError},
+    reuse::Freshness,
+};
 use horahora_protocol::NodeId;
 use horahora_storage::tables::VideoRow;
 use horahora_system::disk::size;
@@ -94,8 +97,12 @@ pub(crate) async fn change(
     }
     let videos = if change.video.is_empty() {
         let safety = parse_state(&change.state)?;
-        let matches = move |found: &Assessment| is_listed(found) && found.state() == safety;
-        copies.videos_where(viewer, None, usize::from(u16::MAX), move |_, _, found| matches(found)).await?.0
+        let matches = move |found: &Assessment| found.is_counted() && found.state() == safety;
+        let lists = (vec![List::State(safety)], Freshness::Current);
+        copies
+            .videos_where(viewer, lists, None, usize::from(u16::MAX), move |_, _, found| matches(found))
+            .await?
+            .0
     } else {
         vec![video_service.get(viewer, &change.video)?]
     };
@@ -317,11 +324,17 @@ pub(super) async fn list(services: &SafetyList, visit: &Visit, selection: &Selec
         is_in_state
             && match group.zip(node) {
                 Some(member) => census.sole_copies(video, found).is_ok_and(|all| all.contains_key(&member)),
-                None => is_listed(found) && node.is_none_or(is_only_on),
+                None => found.is_counted() && node.is_none_or(is_only_on),
             }
     };
     let after = selection.after.as_deref().map(cursor).transpose()?;
-    let (mut videos, next) = services.copies.videos_where(viewer, after, PAGE, matches).await?;
+    let list = match (node, group) {
+        (Some(node), Some(group)) => List::OnlyWith(group, node),
+        (Some(node), None) => List::OnlyOn(node),
+        (None, _) => List::State(safety.unwrap_or(SafetyState::Safe)),
+    };
+    let lists = (vec![list], Freshness::Latest);
+    let (mut videos, next) = services.copies.videos_where(viewer, lists, after, PAGE, matches).await?;
     let (title, query) = match (node, safety.unwrap_or(SafetyState::Safe).name()) {
         (Some(node), _) => {
             let in_group = group.map(|group| format!("&group={group}")).unwrap_or_default();
@@ -361,8 +374,11 @@ pub(super) async fn list(services: &SafetyList, visit: &Visit, selection: &Selec
 
 async fn leftovers(services: &SafetyList, visit: &Visit, selection: &Selection) -> PageResult {
     let after = selection.after.as_deref().map(cursor).transpose()?;
-    let (videos, next) =
-        services.copies.videos_where(visit.viewer, after, PAGE, |_, _, found| found.is_leftover()).await?;
+    let lists = (vec![List::Leftovers], Freshness::Latest);
+    let (videos, next) = services
+        .copies
+        .videos_where(visit.viewer, lists, after, PAGE, |_, _, found| found.is_leftover())
+        .await?;
     let bytes = |video: &VisibleVideo| Some(services.safety.assess(video).ok()??.worst().version.bytes);
     let row = |video: &VisibleVideo| SafetyRow {
         title: video.title.clone(),
@@ -419,10 +435,6 @@ fn undecided_row(copies: &Copies, one: &Undecided, is_admin: bool) -> Result<Und
 fn can_get_back(one: &Undecided) -> bool {
     one.may_decide
         && !matches!(&one.cause, Cause::Void(copy) if copy.holders.is_empty() || copy.decision.is_some())
-}
-
-fn is_listed(assessment: &Assessment) -> bool {
-    assessment.is_ours && !assessment.is_deleted && !assessment.is_leftover()
 }
 
 fn parse_state(name: &str) -> Result<SafetyState, ApiError> {

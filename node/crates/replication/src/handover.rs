@@ -8,13 +8,14 @@ use std::{collections::BTreeMap, fmt::Debug, pin::Pin, sync::Arc, time::Duration
 
 use horahora_archive::{
     proofs::{Outcome, ProofProgress, Prover, Purpose},
-    safety::Safety,
+    safety::{Safety, SoleCopies},
 };
 use horahora_ledger::{
     catalogue::Catalogue,
     events::Event,
     feeds::{Feeds, FeedsError, MembershipError, membership},
     handovers::{self, Departure, Leaving},
+    reuse::Freshness,
 };
 use horahora_net::{FeedSync, Net};
 use horahora_protocol::{NodeId, Timestamp, VideoId, entry::Body, group::GroupId, handover::Handover};
@@ -266,20 +267,12 @@ impl Handovers {
         Ok(all.iter().map(|one| (*one, progress(one))).collect())
     }
 
-    /// The videos that a group would lose with a member, and their sizes. This reads all videos.
+    /// The videos that a group would lose with a member now.
     #[boxed]
-    pub async fn sole_copies(&self, member: Membership) -> Result<Vec<(VideoId, u64)>, StoreError> {
+    pub async fn sole_copies(&self, member: Membership) -> Result<SoleCopies, StoreError> {
         let safety = self.deps.safety.clone();
-        let search = spawn_blocking(move || {
-            let (census, mut videos) = (safety.census(), Vec::new());
-            safety.count_all(&mut |video, assessment| {
-                let bytes = census.sole_copies(video, assessment)?.remove(&member);
-                videos.extend(bytes.map(|bytes| (video.id.clone(), bytes)));
-                Ok(())
-            })?;
-            Ok(videos)
-        });
-        search.await.map_err(std::io::Error::other)?
+        let summary = spawn_blocking(move || safety.summary_with(Freshness::Current));
+        Ok(summary.await.map_err(std::io::Error::other)??.sole_copies(member))
     }
 
     fn spawn(&self, member: Membership, first: Progress) -> watch::Receiver<Progress> {

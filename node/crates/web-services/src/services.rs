@@ -58,6 +58,7 @@ pub mod reachability;
 pub mod remedy;
 pub mod reply_codes;
 pub mod reports;
+mod reused;
 pub mod settings;
 pub mod space_check;
 pub mod storage;

@@ -77,6 +77,8 @@ async fn lists_and_filters_show_only_videos_that_the_viewer_may_see() {
     node.until("all videos have too few copies", has_one_copy).await.unwrap();
     assert!(fields(&ada, "/api/v1/search?safety=safe", "id").await.is_empty());
     assert_eq!(bob.get("/search?safety=safe").await.status(), StatusCode::FORBIDDEN);
+    assert_eq!(fields(&ada, "/api/v1/videos?safety=too-few", "id").await.len(), 3);
+    assert_eq!(bob.get("/api/v1/videos?safety=safe").await.status(), StatusCode::FORBIDDEN);
 }
 
 /// The first link after a part of a page. Icons are left out.

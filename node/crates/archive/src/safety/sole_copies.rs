@@ -8,20 +8,23 @@ use horahora_storage::{db::StoreError, tables::VideoRow};
 
 use super::{Assessment, Census};
 
-/// Maximum number of the videos whose plans explain why a handover waits.
-const MAX_EXAMPLES: usize = 8;
+/// Maximum number of the videos that are named, and whose plans explain why a handover waits.
+const MAX_EXAMPLES: usize = 20;
 
 /// The videos of a group with a version that only one member has.
 #[derive(Debug, Clone, Default)]
 pub struct SoleCopies {
     pub videos: u64,
+    /// Size of these versions in bytes.
+    pub bytes: u64,
     /// Some of these videos.
     pub examples: Vec<VideoId>,
 }
 
 impl SoleCopies {
-    pub(super) fn add(&mut self, video: &VideoId) {
+    pub(super) fn add(&mut self, video: &VideoId, bytes: u64) {
         self.videos += 1;
+        self.bytes = self.bytes.saturating_add(bytes);
         self.examples.extend((self.examples.len() < MAX_EXAMPLES).then(|| video.clone()));
     }
 }

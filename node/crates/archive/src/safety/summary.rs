@@ -7,27 +7,29 @@ use std::{
 };
 
 use horahora_files::folders::{self, FolderStatus};
-use horahora_ledger::{groups::Visibility, volunteer_reports::VolunteerReports};
-use horahora_protocol::{NodeId, Timestamp, VideoId, group::GroupId};
+use horahora_ledger::{
+    groups::Visibility,
+    reuse::{Freshness, Pass, Revision},
+    volunteer_reports::VolunteerReports,
+};
+use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_storage::{
-    db::StoreError,
+    db::{StoreError, blocking_wait},
     tables::{VIDEOS, VideoRow},
 };
 use horahora_system::clock;
 
 use super::{
-    ArchiveState, Assessment, Pending, PendingTotals, Safety, SafetyState, SoleCopies, VersionCopies,
-    blocked,
+    ArchiveState, Assessment, List, Lists, Pending, PendingTotals, Safety, SafetyState, SoleCopies,
+    VersionCopies, blocked,
     pending::{PendingCounter, has_open_import},
     undecided, unshared,
 };
 
 /// Number of videos read from the database at once.
 const PAGE: usize = 500;
-/// Time for which a summary is used, as a multiple of the time that it took.
-const REUSE_FACTOR: u64 = 20;
-/// A summary that takes less time than this is made whenever it is needed.
-const QUICK_MS: u64 = 25;
+/// Time for which a page waits for a summary.
+const MAX_WAIT_MS: u64 = 100;
 /// Maximum number of videos that a summary names for each state.
 const MAX_EXAMPLES: usize = 8;
 
@@ -69,6 +71,8 @@ pub struct Summary {
     pub(super) lost: Vec<VideoId>,
     /// Some videos of each state.
     examples: [Vec<VideoId>; 4],
+    /// The videos behind the totals.
+    pub lists: Arc<Lists>,
     /// All videos of each state. Their keys need much less memory than their IDs.
     search_keys: [Vec<u64>; 4],
     /// Number of these that are leftovers or have no copy of any version, for each visibility.
@@ -91,8 +95,7 @@ pub struct Summary {
     pub is_counted: bool,
     /// Number of videos that were read, including those that wait for approval or have failed.
     rows: u64,
-    made: Timestamp,
-    took_ms: u64,
+    pass: Option<Pass>,
 }
 
 /// Totals over the videos of one group.
@@ -121,11 +124,10 @@ impl Summary {
         self.states.iter().sum::<u64>() + self.pending.total()
     }
 
-    /// Time after which a new summary is worth its cost, in milliseconds.
+    /// Whether the archive has not changed since the count.
     #[must_use]
-    pub fn reuse_ms(&self) -> u64 {
-        let videos = self.rows.max(self.pending.total());
-        if self.took_ms < QUICK_MS || videos < PAGE as u64 { 0 } else { self.took_ms * REUSE_FACTOR }
+    pub fn is_current(&self, revision: Revision) -> bool {
+        self.pass.is_some_and(|pass| pass.is_current(revision, clock::steady()))
     }
 
     /// Number of the videos in an imported folder that were deleted from the archive.
@@ -169,6 +171,10 @@ impl Summary {
     pub(super) fn add_void(&mut self) {
         self.states[SafetyState::Lost as usize] += 1;
         self.undecided += 1;
+    }
+
+    fn is_recent(&self) -> bool {
+        self.pass.is_some_and(|pass| pass.is_recent(clock::steady()))
     }
 
     fn add_volunteers(&mut self, assessment: &Assessment, reports: &VolunteerReports) {
@@ -251,21 +257,35 @@ fn search_key(video: &VideoId) -> u64 {
     u64::from_be_bytes(hash.as_bytes()[..8].try_into().expect("a hash has 32 bytes"))
 }
 
-/// Returns the latest summary or a new one. With `is_urgent`, a new one is made only if that is quick.
-pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, StoreError> {
-    let is_recent = |known: &Summary| clock::steady().ms_since(known.made) < known.reuse_ms();
-    let known =
-        safety.latest.lock().clone().filter(|known| known.reuse_ms() > 0 && (is_urgent || is_recent(known)));
-    // An old result must not call the archive safe after an import has begun.
-    if let Some(known) = known
-        && (is_urgent || known.pending.total() > 0 || !has_open_import(&safety.catalogue)?)
-    {
-        if !is_recent(&known) {
-            safety.outdated.notify_one();
-        }
+/// Returns the latest summary if it is fresh enough, or else a new one.
+pub(super) fn cached(safety: &Safety, freshness: Freshness) -> Result<Arc<Summary>, StoreError> {
+    if let Some(known) = reusable(safety, freshness)? {
         return Ok(known);
     }
-    count(safety, is_urgent, &mut |_, _| Ok(()))
+    let _turn = safety.counting.try_lock().unwrap_or_else(|| blocking_wait(|| safety.counting.lock()));
+    // Another request may have counted meanwhile.
+    reusable(safety, freshness)?.map_or_else(|| count(safety, false, &mut |_, _| Ok(())), Ok)
+}
+
+/// Returns the latest summary, or a new one if that is quick.
+pub(super) fn quick(safety: &Safety) -> Result<Arc<Summary>, StoreError> {
+    reusable(safety, Freshness::Latest)?.map_or_else(|| count(safety, true, &mut |_, _| Ok(())), Ok)
+}
+
+fn reusable(safety: &Safety, freshness: Freshness) -> Result<Option<Arc<Summary>>, StoreError> {
+    let Some(known) = safety.latest.lock().clone() else { return Ok(None) };
+    let may_be_old = match freshness {
+        Freshness::Current => false,
+        // An old result must not call the archive safe after an import has begun.
+        Freshness::Recent => {
+            known.is_recent() && (known.pending.total() > 0 || !has_open_import(&safety.catalogue)?)
+        }
+        Freshness::Latest => known.pass.is_some_and(|pass| pass.is_costly()),
+    };
+    if may_be_old && !known.is_recent() {
+        safety.outdated.notify_one();
+    }
+    Ok((may_be_old || known.is_current(safety.revision()?)).then_some(known))
 }
 
 pub(super) fn count(
@@ -274,10 +294,10 @@ pub(super) fn count(
     visit: &mut Visit<'_>,
 ) -> Result<Arc<Summary>, StoreError> {
     let latest = || safety.latest.lock();
-    let begun = clock::steady();
+    let (begun, revision) = (clock::steady(), safety.revision()?);
     let mut pending = PendingCounter::begin(&safety.catalogue)?;
     let census = safety.census();
-    let mut summary = Summary::default();
+    let (mut summary, mut lists) = (Summary::default(), Lists::default());
     let mut deleted = BTreeSet::new();
     let is_searching = safety.is_searching();
     let local = safety.catalogue.groups().local();
@@ -289,13 +309,16 @@ pub(super) fn count(
             summary.rows += 1;
             let assessment = census.assess(&video)?;
             pending.add_video(&video, assessment.is_some())?;
-            assessment.as_ref().map_or(Ok(()), |assessment| visit(&video, assessment))?;
+            if let Some(assessment) = &assessment {
+                visit(&video, assessment)?;
+                lists.add(&video.id, video.added, List::all_of(assessment));
+            }
             if assessment.as_ref().is_some_and(is_searched) {
                 pending.totals.add(Pending::Searched, 1, &[], 0);
             } else if let Some(assessment) = assessment {
                 summary.add(&video, &assessment);
-                for member in census.sole_copies(&video, &assessment)?.into_keys() {
-                    summary.sole_copies.entry(member).or_default().add(&video.id);
+                for (member, bytes) in census.sole_copies(&video, &assessment)? {
+                    summary.sole_copies.entry(member).or_default().add(&video.id, bytes);
                 }
                 if assessment.archive_state() == ArchiveState::Deleted {
                     deleted.insert(video.id.clone());
@@ -316,7 +339,7 @@ pub(super) fn count(
             }
         }
         // A page must not wait for the first summary of a large archive.
-        if is_urgent && clock::steady().ms_since(begun) > QUICK_MS * 4 {
+        if is_urgent && clock::steady().ms_since(begun) > MAX_WAIT_MS {
             return Ok(latest().clone().unwrap_or_default());
         }
     }
@@ -329,7 +352,8 @@ pub(super) fn count(
     summary.deleted_in_folders = folders::count_files_of(&safety.catalogue.store, &deleted)?;
     undecided::count_void(&census, &mut summary)?;
     summary.is_counted = true;
-    summary.made = clock::steady();
-    summary.took_ms = summary.made.ms_since(begun);
+    lists.sort();
+    summary.lists = Arc::new(lists);
+    summary.pass = Some(Pass::end(revision, begun, summary.rows.max(summary.pending.total()) as usize));
     Ok(Arc::clone(latest().insert(Arc::new(summary))))
 }

@@ -277,6 +277,7 @@ impl Worker {
                 self.parts.agenda.lock().remove(id);
                 continue;
             };
+            self.parts.deps.safety.update_lists(&video, &assessment);
             let planned = plan_one(&self.parts, survey, &video, &assessment)?;
             is_chosen_again |= planned.is_chosen_again;
             // Notifications and pages need the new totals.

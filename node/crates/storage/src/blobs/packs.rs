@@ -146,6 +146,12 @@ impl<'a> Packs<'a> {
         found
     }
 
+    /// Number of the videos whose folders were missing at the last check.
+    #[must_use]
+    pub fn count_unmounted(self) -> usize {
+        self.0.packs.unmounted.lock().values().flatten().count()
+    }
+
     /// Whether a video's folder was missing at the last check. Its blobs still count as stored, so that nothing is fetched again.
     #[must_use]
     pub fn is_unmounted(self, video: &VideoId) -> bool {

@@ -3,9 +3,8 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use axum::http::StatusCode;
-use horahora_accounts::Rank;
 use horahora_archive::safety::{Safety, SafetyState};
-use horahora_ledger::groups::Visibility;
+use horahora_ledger::{groups::Visibility, reuse::Freshness};
 use horahora_protocol::{Cid, NodeId, VideoId};
 use horahora_search::{Page, Query, Search, SearchResults, Sort, number};
 use horahora_storage::db::StoreError;
@@ -16,7 +15,7 @@ use horahora_web::tr;
 use crate::{
     error::ApiError,
     queries::search::SearchQuery,
-    services::archiving::unknown_request,
+    services::{archiving::unknown_request, copies::check_may_filter},
     state::{NodeParts, auth::Auth},
 };
 
@@ -152,16 +151,9 @@ impl Browsing {
     }
 
     async fn safety_keys(&self, viewer: Viewer, state: SafetyState) -> Result<Vec<u64>, ApiError> {
-        if !viewer.is(Rank::Trusted) {
-            let message = "Only users with the role trusted or higher can filter by safety.";
-            return Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message));
-        }
+        check_may_filter(viewer)?;
         let safety = self.safety.clone();
-        let summary = blocking(move || {
-            let latest = safety.quick_summary()?;
-            // Just after a start, a large archive has no summary yet.
-            if latest.archived == 0 { safety.summary() } else { Ok(latest) }
-        });
+        let summary = blocking(move || safety.summary_with(Freshness::Latest));
         Ok(summary.await?.search_keys(state).to_vec())
     }
 }

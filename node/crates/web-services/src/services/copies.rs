@@ -7,7 +7,7 @@ use horahora_accounts::Rank;
 use horahora_archive::{
     jobs::Jobs,
     safety::{
-        ArchiveState, Assessment, Census, EncryptedState, Safety, SafetyState, Summary, VersionCopies,
+        ArchiveState, Assessment, Census, EncryptedState, List, Safety, SafetyState, Summary, VersionCopies,
         undecided::{self, Cause, Undecided},
         unshared::{self, UnsharedVideo},
     },
@@ -17,6 +17,7 @@ use horahora_ledger::{
     catalogue::{Catalogue, Version},
     feeds::MembershipError,
     groups::View,
+    reuse::Freshness,
     void_copies::Decision,
 };
 use horahora_net::fetch::Fetch;
@@ -267,21 +268,27 @@ impl Copies {
         [me].into_iter().chain(others).collect()
     }
 
-    /// Videos that the viewer may see and whose copies match, newest first, and the key of the next page.
+    /// The videos of these lists that the viewer may see and whose copies match now, newest first, and the key of the next page.
     pub async fn videos_where(
         &self,
         viewer: Viewer,
+        (lists, freshness): (Vec<List>, Freshness),
         after: Option<Vec<u8>>,
         limit: usize,
         matches: impl Fn(&Census<'_>, &VideoRow, &Assessment) -> bool + Send + 'static,
     ) -> Result<(Vec<VisibleVideo>, Option<Vec<u8>>), ApiError> {
+        check_may_filter(viewer)?;
         let (safety, videos) = (self.safety.clone(), self.videos.clone());
-        // A rare state can take a pass over the whole archive.
         let find = move || {
+            let summary = safety.summary_with(freshness)?;
             let census = safety.census();
-            videos.matching(viewer, after.as_deref(), limit, |row| {
-                census.assess(row).ok().flatten().is_some_and(|found| matches(&census, row, &found))
-            })
+            videos.matching(
+                viewer,
+                after.as_deref(),
+                (limit, usize::MAX),
+                |after| Ok(summary.lists.page(&lists, after, limit)),
+                |row| census.assess(row).ok().flatten().is_some_and(|found| matches(&census, row, &found)),
+            )
         };
         spawn_blocking(find).await.map_err(ApiError::ours)?
     }
@@ -427,6 +434,15 @@ impl Copies {
         }
         Ok(self.catalogue.store.durable().await?)
     }
+}
+
+/// Returns an error unless the viewer may list videos by their safety.
+pub(super) fn check_may_filter(viewer: Viewer) -> Result<(), ApiError> {
+    if viewer.is(Rank::Trusted) {
+        return Ok(());
+    }
+    let message = "Only users with the role trusted or higher can filter by safety.";
+    Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
 }
 
 /// The steps to carry the videos on a disk, if copying takes weeks.

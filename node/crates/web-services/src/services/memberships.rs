@@ -17,6 +17,7 @@ use horahora_ledger::{
         Choices, {self},
     },
     groups::View,
+    reuse::{Freshness, archive_rows},
 };
 use horahora_net::{FeedSync, Joining, Net, for_ticket, is_public, join_group, preview_group};
 use horahora_protocol::{
@@ -28,8 +29,11 @@ use horahora_replication::{
     copies::{Outlook, Planner, outlook},
     handover::Handovers,
 };
-use horahora_storage::tables::{GROUPS, GroupRow};
-use horahora_system::{boxed, clock, settings::Publish, tasks::spawn_blocking};
+use horahora_storage::{
+    db::StoreError,
+    tables::{GROUPS, GroupRow},
+};
+use horahora_system::{boxed, clock, settings::Publish};
 use horahora_user_actions::config::Config;
 use horahora_web::{Text, tr};
 use serde::{Deserialize, Serialize};
@@ -41,6 +45,7 @@ use crate::{
         encrypted_copies::EncryptedSizes,
         link_destinations::LinkDestination,
         reachability::{open_port_note, ticket_warnings},
+        reused::Reused,
         succession::group_warning,
         volunteering::{NewOffer, Volunteering},
     },
@@ -105,12 +110,21 @@ pub struct Memberships {
     catalogue: Catalogue,
     config: Config,
     feeds: Feeds,
+    forecast: Arc<Reused<Forecast>>,
     handovers: Handovers,
     planner: Planner,
     net: Net,
     safety: Safety,
     sharing: Sharing,
     sync: FeedSync,
+}
+
+/// The outlook of a group for one number of copies.
+#[derive(Debug)]
+struct Forecast {
+    group: GroupId,
+    copies: u32,
+    outlook: Arc<Outlook>,
 }
 
 impl Memberships {
@@ -121,6 +135,7 @@ impl Memberships {
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             feeds: parts.feeds.clone(),
+            forecast: Arc::default(),
             handovers: parts.handovers.clone(),
             planner: parts.planner.clone(),
             net: parts.net.clone(),
@@ -382,12 +397,29 @@ impl Memberships {
         Ok(TicketPreview { name: ticket.name, group, encrypted_copies: None })
     }
 
+    /// The forecast for a number of copies. It plans all videos, so without [`Freshness::Current`] all viewers share the latest one.
     #[boxed]
-    pub async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
-        let planner = self.planner.clone();
-        let view = view.clone();
-        let looked = spawn_blocking(move || outlook(&planner, &view, copies)).await;
-        Ok(looked.map_err(ApiError::ours)??)
+    pub async fn outlook(
+        &self,
+        view: &View,
+        copies: u32,
+        freshness: Freshness,
+    ) -> Result<Arc<Outlook>, ApiError> {
+        // Other members announce their free space without a write to the database.
+        let announced = self.catalogue.events.last_of(&["node"]);
+        let revision = self.safety.revision()?.with(&announced.0.to_be_bytes());
+        let revision = revision.with(&view.id.to_bytes()).with(&copies.to_be_bytes());
+        let (catalogue, planner, own_view) = (self.catalogue.clone(), self.planner.clone(), view.clone());
+        let read = move || -> Result<(Forecast, usize), StoreError> {
+            let outlook = Arc::new(outlook(&planner, &own_view, copies)?);
+            Ok((Forecast { group: own_view.id, copies, outlook }, archive_rows(&catalogue)?))
+        };
+        let latest = self.forecast.get(freshness, revision, read).await?;
+        if (latest.group, latest.copies) != (view.id, copies) {
+            let message = "The node has just made another forecast. Try again in a few minutes.";
+            return Err(ApiError::new(StatusCode::TOO_MANY_REQUESTS, "too-much", message));
+        }
+        Ok(Arc::clone(&latest.outlook))
     }
 
     /// Moves this node's own videos, follows and open requests to a group.

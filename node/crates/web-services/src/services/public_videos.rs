@@ -2,32 +2,30 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use horahora_ledger::{catalogue::Catalogue, public_groups};
-use horahora_protocol::{Timestamp, VideoId, group::GroupId};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    public_groups,
+    reuse::{Freshness, Revision},
+};
+use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::{
     db::StoreError,
     tables::{VIDEOS, VideoRow},
 };
-use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use horahora_system::boxed;
 use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
-use tokio::sync::Mutex;
 
-use crate::{error::ApiError, state::NodeParts};
+use crate::{error::ApiError, services::reused::Reused, state::NodeParts};
 
 /// Rows per database read.
 const PAGE: usize = 1_000;
-/// An archive with fewer rows is read for each request, which is less work than one page of a large archive.
-const SMALL_ARCHIVE: usize = 500;
-/// An index lasts this many times as long as its pass, so that visitors can use only little of the processor.
-const LIFE_FACTOR: u64 = 50;
-const MAX_LIFE_MS: u64 = 3_600_000;
 
 /// Lists public videos. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct PublicVideos {
     catalogue: Catalogue,
     visibility: VisibilityRules,
-    index: Arc<Mutex<Arc<PublicIndex>>>,
+    index: Arc<Reused<PublicIndex>>,
 }
 
 /// The sorted IDs of the videos that visitors saw during the latest pass. Only [`PublicVideos::current`] may show them.
@@ -35,7 +33,6 @@ pub struct PublicVideos {
 pub struct PublicIndex {
     all: Vec<Arc<VideoId>>,
     by_group: HashMap<GroupId, Vec<Arc<VideoId>>>,
-    expires: Timestamp,
 }
 
 impl PublicIndex {
@@ -56,21 +53,11 @@ impl PublicVideos {
         Self { catalogue: parts.catalogue.clone(), visibility: visibility.clone(), index: Arc::default() }
     }
 
-    /// The index, after a new pass if it has expired.
+    /// The index, which may lack the latest changes of a large archive.
     #[boxed]
     pub async fn index(&self) -> Result<Arc<PublicIndex>, ApiError> {
-        let mut index = Arc::clone(&self.index).lock_owned().await;
-        if clock::steady() < index.expires {
-            return Ok(Arc::clone(&*index));
-        }
         let videos = self.clone();
-        // The pass keeps the lock, so a client that disconnects cannot start a second one.
-        let pass = move || -> Result<Arc<PublicIndex>, StoreError> {
-            let fresh = Arc::new(videos.read_index()?);
-            *index = Arc::clone(&fresh);
-            Ok(fresh)
-        };
-        Ok(spawn_blocking(pass).await.map_err(ApiError::ours)??)
+        self.index.get(Freshness::Recent, Revision::of(&self.catalogue), move || videos.read_index()).await
     }
 
     /// Those videos of the index that visitors still see in this group, or else in any public group.
@@ -105,8 +92,8 @@ impl PublicVideos {
         Ok(if is_seen { groups } else { Vec::new() })
     }
 
-    fn read_index(&self) -> Result<PublicIndex, StoreError> {
-        let (start, mut index, mut rows) = (clock::steady(), PublicIndex::default(), 0);
+    fn read_index(&self) -> Result<(PublicIndex, usize), StoreError> {
+        let (mut index, mut rows) = (PublicIndex::default(), 0);
         for page in self.catalogue.store.pages(&VIDEOS, b"", PAGE) {
             for (_, row) in page? {
                 rows += 1;
@@ -118,10 +105,6 @@ impl PublicVideos {
                 index.all.extend((!groups.is_empty()).then_some(id));
             }
         }
-        if rows >= SMALL_ARCHIVE {
-            let end = clock::steady();
-            index.expires = end.plus_ms((end.ms_since(start) * LIFE_FACTOR).min(MAX_LIFE_MS));
-        }
-        Ok(index)
+        Ok((index, rows))
     }
 }

@@ -9,20 +9,16 @@ use horahora_ledger::{
     catalogue::{Catalogue, site_states},
     curation::{self, Wanted},
     groups::Visibility,
+    reuse::Freshness,
     wanted,
 };
 use horahora_protocol::{Timestamp, VideoId, group::GroupId, wanted::WantedDetails};
 use horahora_storage::db::StoreError;
-use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use horahora_system::{boxed, clock};
 use horahora_user_actions::services::visibility::{VideoFacts, Viewer, VisibilityRules};
-use tokio::sync::Mutex;
+use parking_lot::Mutex;
 
-use crate::{error::ApiError, state::NodeParts};
-
-/// An index that takes less time than this is made for each request.
-const QUICK_MS: u64 = 10;
-/// Time for which a slower index is used, as a multiple of the time that it took.
-const REUSE_FACTOR: u64 = 50;
+use crate::{error::ApiError, services::reused::Reused, state::NodeParts};
 
 /// The reason why a group has no copy of a video.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,15 +77,15 @@ pub struct PublicWanted {
     catalogue: Catalogue,
     safety: Safety,
     visibility: VisibilityRules,
-    indexes: Arc<Mutex<BTreeMap<GroupId, Arc<Index>>>>,
+    indexes: Arc<Mutex<Indexes>>,
 }
+
+type Indexes = BTreeMap<GroupId, Arc<Reused<Index>>>;
 
 /// The videos of a list in the order of their IDs. Each one is checked again before it is shown.
 #[derive(Debug)]
 struct Index {
     videos: Vec<(VideoId, Visibility)>,
-    made: Timestamp,
-    reuse_ms: u64,
 }
 
 /// A statement against which nobody has decided.
@@ -184,33 +180,21 @@ impl PublicWanted {
         Ok(self.find(group, id)?.filter(|found| viewer.may_see(&VideoFacts::of(found.visibility))))
     }
 
-    /// The lock makes simultaneous requests share one pass.
     async fn index(&self, group: GroupId) -> Result<Arc<Index>, ApiError> {
-        let mut indexes = self.indexes.clone().lock_owned().await;
-        let is_fresh = |index: &&Arc<Index>| clock::steady().ms_since(index.made) < index.reuse_ms;
-        if let Some(index) = indexes.get(&group).filter(is_fresh) {
-            return Ok(index.clone());
-        }
-        // The pass keeps the lock and stores its result, even if its visitor has left.
+        let index = Arc::clone(self.indexes.lock().entry(group).or_default());
         let service = self.clone();
-        let made = spawn_blocking(move || {
-            let index = Arc::new(service.make_index(&group)?);
-            indexes.insert(group, index.clone());
-            Ok::<_, StoreError>(index)
-        });
-        Ok(made.await.map_err(ApiError::ours)??)
+        index.get(Freshness::Recent, self.safety.revision()?, move || service.make_index(&group)).await
     }
 
-    fn make_index(&self, group: &GroupId) -> Result<Index, StoreError> {
-        let (start, mut videos) = (clock::steady(), Vec::new());
-        for id in curation::wanted_videos(&self.catalogue, group)? {
+    fn make_index(&self, group: &GroupId) -> Result<(Index, usize), StoreError> {
+        let (wanted, mut videos) = (curation::wanted_videos(&self.catalogue, group)?, Vec::new());
+        let rows = wanted.len();
+        for id in wanted {
             let found = self.find(group, &id)?.filter(|found| found.is_missing);
             videos.extend(found.map(|found| (id, found.visibility)));
         }
         videos.sort_by(|(a, _), (b, _)| a.as_str().cmp(b.as_str()));
-        let made = clock::steady();
-        let took_ms = made.ms_since(start);
-        Ok(Index { videos, made, reuse_ms: if took_ms < QUICK_MS { 0 } else { took_ms * REUSE_FACTOR } })
+        Ok((Index { videos }, rows))
     }
 
     fn find(&self, group: &GroupId, id: &VideoId) -> Result<Option<Found>, StoreError> {

@@ -8,13 +8,16 @@ use std::{
 
 use horahora_archive::jobs::{Jobs, RepairProgress};
 use horahora_files::library::in_place;
-use horahora_ledger::catalogue::Catalogue;
+use horahora_ledger::{
+    catalogue::Catalogue,
+    reuse::{Freshness, Revision},
+};
 use horahora_media::{on_demand::is_h264, recipe::is_copied};
 use horahora_protocol::{Cid, VideoId, manifest::Manifest};
-use horahora_storage::{blobs::packs::VIDEOS, tables::HOLDINGS};
+use horahora_storage::{blobs::packs::VIDEOS, db::StoreError, tables::HOLDINGS};
 use horahora_system::{boxed, settings::Transcode};
 
-use super::transcoder::Transcoder;
+use super::{reused::Reused, transcoder::Transcoder};
 use crate::{error::ApiError, state::NodeParts};
 
 /// Number of manifests from which the size of the lower resolutions is estimated.
@@ -41,8 +44,37 @@ pub struct StorageReport {
 pub struct Storage {
     catalogue: Catalogue,
     jobs: Jobs,
+    stored: Arc<Reused<Stored>>,
     transcode: Transcode,
     transcoder: Arc<Transcoder>,
+}
+
+/// The figures that take a pass over all stored manifests.
+#[derive(Debug)]
+struct Stored {
+    complete: u64,
+    /// Keys of some complete manifests.
+    sample: Vec<Vec<u8>>,
+    in_place_bytes: u64,
+    unconverted: usize,
+}
+
+impl Stored {
+    fn read(catalogue: &Catalogue, jobs: &Jobs) -> Result<(Self, usize), StoreError> {
+        let mut rows = catalogue.store.readable(&HOLDINGS)?;
+        let read = rows.len();
+        rows.retain(|(_, row)| row.is_whole());
+        let in_place: BTreeMap<_, _> =
+            rows.iter().filter_map(|(_, row)| Some((row.pack?.0, row.in_place_bytes))).collect();
+        let stored = Self {
+            complete: rows.len() as u64,
+            // The keys are hashes, so the first ones are a random sample.
+            sample: rows.iter().take(SAMPLE).map(|(key, _)| key.clone()).collect(),
+            in_place_bytes: in_place.values().sum(),
+            unconverted: jobs.library().unconverted()?.len(),
+        };
+        Ok((stored, read))
+    }
 }
 
 impl Storage {
@@ -50,6 +82,7 @@ impl Storage {
         Self {
             catalogue: parts.catalogue.clone(),
             jobs: parts.jobs.clone(),
+            stored: Arc::default(),
             transcode: parts.config.transcode,
             transcoder: transcoder.clone(),
         }
@@ -57,14 +90,14 @@ impl Storage {
 
     #[boxed]
     pub async fn report(&self) -> Result<StorageReport, ApiError> {
-        let (library, blobs, mut rows) =
-            (self.jobs.library(), self.catalogue.blobs(), self.catalogue.store.readable(&HOLDINGS)?);
-        rows.retain(|(_, row)| row.is_whole());
+        let (library, blobs) = (self.jobs.library(), self.catalogue.blobs());
+        let (catalogue, jobs) = (self.catalogue.clone(), self.jobs.clone());
+        let read = move || Stored::read(&catalogue, &jobs);
+        let stored = self.stored.get(Freshness::Current, Revision::of(&self.catalogue), read).await?;
         let ((converting, problem), encodes_in_advance) =
             (library.progress()?, self.jobs.encodes_in_advance());
         let mut sampled_bytes = 0;
-        // The keys are hashes, so the first ones are a random sample.
-        for (key, _) in rows.iter().take(if encodes_in_advance { SAMPLE } else { 0 }) {
+        for key in stored.sample.iter().filter(|_| encodes_in_advance) {
             sampled_bytes += self.lower_resolution_bytes(key).await.unwrap_or(0);
         }
         let folders: BTreeSet<_> = blobs
@@ -74,18 +107,16 @@ impl Storage {
             .iter()
             .filter_map(|header| Some(header.media.import_folder()?.path().display().to_string()))
             .collect();
-        let in_place: BTreeMap<_, _> =
-            rows.iter().filter_map(|(_, row)| Some((row.pack?.0, row.in_place_bytes))).collect();
         Ok(StorageReport {
             in_place_folders: folders.into_iter().collect(),
             folder: (!blobs.has_bucket()).then(|| blobs.dir().join(VIDEOS)),
             bytes: self.catalogue.holdings.totals().bytes,
-            in_place_bytes: in_place.values().sum(),
-            unconverted: library.unconverted()?.len(),
+            in_place_bytes: stored.in_place_bytes,
+            unconverted: stored.unconverted,
             converting,
             problem,
             encodes_in_advance,
-            lower_resolution_bytes: sampled_bytes * rows.len() as u64 / rows.len().clamp(1, SAMPLE) as u64,
+            lower_resolution_bytes: sampled_bytes * stored.complete / stored.sample.len().max(1) as u64,
             unmounted: in_place::unmounted(library).await.into_keys().collect(),
             too_slow: self.too_slow(),
             repairs: self.jobs.repair_progress()?,

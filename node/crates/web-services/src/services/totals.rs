@@ -9,6 +9,7 @@ use horahora_archive::{
 use horahora_ledger::{
     catalogue::Catalogue,
     events::{Event, Events},
+    reuse::{self, Pass, Revision},
 };
 use horahora_protocol::{
     Cid, Timestamp,
@@ -18,7 +19,7 @@ use horahora_protocol::{
     step_limit::StepLimit,
 };
 use horahora_sources::is_too_old;
-use horahora_storage::tables::{Code, RequestRow, State, VIDEOS, VideoRow};
+use horahora_storage::tables::{Code, RequestRow, State, VideoRow};
 use horahora_system::{
     boxed, clock,
     tasks::{Tasks, spawn_blocking},
@@ -30,8 +31,6 @@ use crate::{error::ApiError, services::archiving::request_id, state::NodeParts};
 
 /// Number of rows per read.
 const PAGE: StepLimit = StepLimit::new("counted requests", 500, 1..=4);
-/// An archive with fewer videos is counted for every page.
-const SMALL_ARCHIVE: usize = 500;
 /// Time for which a page waits for a pass over a large archive.
 const MAX_WAIT: Duration = Duration::from_millis(300);
 /// Time between passes, as a multiple of the time that the last one took.
@@ -121,8 +120,13 @@ impl Counter {
     #[boxed]
     pub async fn totals(&self) -> Option<Arc<Totals>> {
         let counter = self.clone();
-        if self.catalogue.store.keys(&VIDEOS, None, SMALL_ARCHIVE).ok()?.len() < SMALL_ARCHIVE {
+        if reuse::is_small(&self.catalogue).ok()? {
             return spawn_blocking(move || counter.count_or_log()).await.ok()?;
+        }
+        let revision = self.safety.revision().ok()?;
+        let unchanged = self.cache.lock().unchanged(revision, self.last_change());
+        if unchanged.is_some() {
+            return unchanged;
         }
         let delay = self.cache.lock().begin(clock::steady(), self.last_change());
         match delay {
@@ -138,13 +142,17 @@ impl Counter {
     }
 
     fn refresh(&self) {
-        let begun = clock::steady();
+        let (begun, revision) = (clock::steady(), self.safety.revision().ok());
         let totals = self.count_or_log();
+        // The summary may be from before the last change.
+        let revision = revision.filter(|now| totals.as_ref().is_some_and(|one| one.safety.is_current(*now)));
+        let rows = reuse::archive_rows(&self.catalogue).unwrap_or_default();
         let is_outdated = self.last_change() >= begun;
         let mut cache = self.cache.lock();
         if cache.finish(totals, begun, clock::steady()) {
             self.events.emit(Event::Copies(None));
         }
+        cache.pass = revision.map(|revision| Pass::end(revision, begun, rows));
         // That event is no change. Otherwise each pass would cause the next one.
         cache.current_at = if is_outdated { Timestamp(0) } else { self.last_change() };
     }
@@ -225,6 +233,7 @@ impl Counter {
 struct Cache {
     totals: Option<Arc<Totals>>,
     expires: Timestamp,
+    pass: Option<Pass>,
     /// Time of the last change that the totals include.
     current_at: Timestamp,
     is_counting: bool,
@@ -233,6 +242,15 @@ struct Cache {
 }
 
 impl Cache {
+    /// The totals, unless anything has changed since their pass.
+    fn unchanged(&mut self, revision: Revision, last_change: Timestamp) -> Option<Arc<Totals>> {
+        let now = clock::steady();
+        self.pass.filter(|pass| pass.is_current(revision, now) && last_change <= self.current_at)?;
+        // They also stand in for the pass after the next change.
+        self.expires = self.expires.max(now);
+        self.totals.clone()
+    }
+
     /// Returns the delay after which the caller must make a pass, if any. Open pages would miss the last change without it.
     fn begin(&mut self, now: Timestamp, last_change: Timestamp) -> Option<Duration> {
         let is_due = !self.is_counting && (now >= self.expires || last_change > self.current_at);

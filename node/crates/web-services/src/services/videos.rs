@@ -39,6 +39,8 @@ use crate::{
     },
 };
 
+/// Number of hidden videos after which a page ends, so that a visitor cannot make the node read all of them.
+const MAX_SKIPPED: usize = 2_000;
 /// Videos per page.
 pub const VIDEOS_PER_PAGE: usize = 48;
 
@@ -177,28 +179,31 @@ impl Videos {
             || self.catalogue.measures().is_taken_down(&made.video).unwrap_or(true)
     }
 
-    /// Videos that the viewer may see, newest first, and the key of the next page.
+    /// Videos that the viewer may see, newest first, and the key of the next page. A page ends early among many hidden videos.
     pub fn page(
         &self,
         viewer: Viewer,
         after: Option<&[u8]>,
         limit: usize,
     ) -> Result<(Vec<VisibleVideo>, Option<Vec<u8>>), ApiError> {
-        self.matching(viewer, after, limit, |_| true)
+        let candidates = |after: Option<&[u8]>| self.catalogue.store.scan(&VIDEOS_BY_AGE, b"", after, limit);
+        self.matching(viewer, after, (limit, MAX_SKIPPED), candidates, |_| true)
     }
 
-    /// Matching videos, newest first, and the key of the next page.
+    /// Up to `limit` matching videos, and the key of the next page. `candidates` returns the next `limit` videos after a key.
     pub(crate) fn matching(
         &self,
         viewer: Viewer,
         after: Option<&[u8]>,
-        limit: usize,
+        (limit, max_skipped): (usize, usize),
+        candidates: impl Fn(Option<&[u8]>) -> Result<Vec<(Vec<u8>, VideoId)>, StoreError>,
         matches: impl Fn(&VideoRow) -> bool,
     ) -> Result<(Vec<VisibleVideo>, Option<Vec<u8>>), ApiError> {
-        let (mut rows, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
+        let (mut rows, mut after, mut read) = (Vec::new(), after.map(<[u8]>::to_vec), 0);
         loop {
-            let ids = self.catalogue.store.scan(&VIDEOS_BY_AGE, b"", after.as_deref(), limit)?;
+            let ids = candidates(after.as_deref())?;
             let more = ids.len() == limit;
+            read += ids.len();
             for (key, id) in ids {
                 rows.extend(self.visibility.video(viewer, &id)?.filter(|row| matches(row)));
                 after = Some(key);
@@ -206,8 +211,8 @@ impl Videos {
                     return Ok((rows, after));
                 }
             }
-            if !more {
-                return Ok((rows, None));
+            if !more || read - rows.len() >= max_skipped {
+                return Ok((rows, after.filter(|_| more)));
             }
         }
     }

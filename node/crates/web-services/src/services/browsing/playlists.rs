@@ -5,20 +5,19 @@ use std::sync::Arc;
 use horahora_ledger::{
     apply::requests::{find, videos_of},
     groups::Visibility,
+    reuse::{Freshness, Revision},
 };
-use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
+use horahora_protocol::{Cid, VideoId, request::RequestStatus};
 use horahora_search::{Entry, sort_name};
 use horahora_storage::{
     db::StoreError,
     tables::{REQUESTS, RequestRow},
 };
-use horahora_system::{clock, tasks::spawn_blocking};
 use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
-use parking_lot::Mutex;
 use url::Url;
 
 use super::blocking;
-use crate::{error::ApiError, format::host};
+use crate::{error::ApiError, format::host, services::reused::Reused};
 
 /// Parts of a path that mark a playlist. Channels, tags and searches are lists too, but have their own pages.
 const PATH_MARKS: [&str; 13] = [
@@ -38,12 +37,6 @@ const PATH_MARKS: [&str; 13] = [
 ];
 /// Number of requests read from the database at once.
 const PAGE: usize = 500;
-/// Counts that take less time than this are made whenever they are needed.
-const QUICK_MS: u64 = 25;
-/// Requests do not wait for counts that take more time than this. They get the previous ones.
-const SLOW_MS: u64 = 500;
-/// Time for which slower counts are used, as a multiple of the time that they took.
-const REUSE_FACTOR: u64 = 20;
 
 /// An archived playlist.
 #[derive(Debug, Clone)]
@@ -59,27 +52,14 @@ pub struct Playlist {
 #[derive(Debug, Clone)]
 pub struct Playlists {
     visibility: VisibilityRules,
-    latest: Arc<Mutex<Option<Arc<Counts>>>>,
-    /// Held while counting, so that only one thread counts at a time.
-    counting: Arc<tokio::sync::Mutex<()>>,
+    counts: Arc<Reused<Counts>>,
 }
 
-#[derive(Debug)]
-struct Counts {
-    entries: Vec<(Cid, Entry)>,
-    made: Timestamp,
-    took_ms: u64,
-}
-
-impl Counts {
-    fn is_fresh(&self) -> bool {
-        self.took_ms >= QUICK_MS && clock::steady().ms_since(self.made) < self.took_ms * REUSE_FACTOR
-    }
-}
+type Counts = Vec<(Cid, Entry)>;
 
 impl Playlists {
     pub(super) fn new(visibility: &VisibilityRules) -> Self {
-        Self { visibility: visibility.clone(), latest: Arc::default(), counting: Arc::default() }
+        Self { visibility: visibility.clone(), counts: Arc::default() }
     }
 
     /// A playlist, unless it is unknown or the viewer may not see its request.
@@ -95,7 +75,7 @@ impl Playlists {
         let (counts, playlists) = (self.counts().await?, self.clone());
         blocking(move || {
             let mut entries = Vec::new();
-            for (id, entry) in &counts.entries {
+            for (id, entry) in counts.iter() {
                 if playlists.shows(viewer, id)? {
                     entries.push(entry.clone());
                 }
@@ -120,43 +100,22 @@ impl Playlists {
     }
 
     async fn counts(&self) -> Result<Arc<Counts>, ApiError> {
-        let playlists = self.clone();
-        let Some(latest) = self.reusable() else {
-            let _turn = self.counting.lock().await;
-            // Another request may have counted meanwhile.
-            return match self.reusable() {
-                Some(latest) => Ok(latest),
-                None => blocking(move || playlists.count()).await,
-            };
-        };
-        if !latest.is_fresh()
-            && let Ok(turn) = Arc::clone(&self.counting).try_lock_owned()
-        {
-            spawn_blocking(move || {
-                if let Err(error) = playlists.count() {
-                    tracing::warn!("could not count the videos of playlists: {error}");
-                }
-                drop(turn);
-            });
-        }
-        Ok(latest)
+        let (playlists, revision) = (self.clone(), Revision::of(&self.visibility.catalogue));
+        self.counts.get(Freshness::Latest, revision, move || playlists.count()).await
     }
 
-    fn reusable(&self) -> Option<Arc<Counts>> {
-        self.latest.lock().clone().filter(|latest| latest.is_fresh() || latest.took_ms >= SLOW_MS)
-    }
-
-    fn count(&self) -> Result<Arc<Counts>, StoreError> {
-        let (begun, mut entries) = (clock::steady(), Vec::new());
+    fn count(&self) -> Result<(Counts, usize), StoreError> {
+        let (mut entries, mut rows) = (Vec::new(), 0);
         for page in self.visibility.catalogue.store.pages(&REQUESTS, b"", PAGE) {
-            for (_, row) in page?.into_iter().filter(|(_, row)| is_playlist(row)) {
-                entries.extend(self.entry(self.read(&row)?)?.map(|entry| (row.id, entry)));
+            let page = page?;
+            rows += page.len();
+            for (_, row) in page.into_iter().filter(|(_, row)| is_playlist(row)) {
+                let playlist = self.read(&row)?;
+                rows += playlist.videos.len();
+                entries.extend(self.entry(playlist)?.map(|entry| (row.id, entry)));
             }
         }
-        let made = clock::steady();
-        let counts = Arc::new(Counts { entries, made, took_ms: made.ms_since(begun) });
-        *self.latest.lock() = Some(Arc::clone(&counts));
-        Ok(counts)
+        Ok((entries, rows))
     }
 
     /// Counts the videos of a playlist that can be watched. None if there are none.
