@@ -117,23 +117,8 @@ impl Queue {
     }
 
     /// The number of open jobs in each state.
-    pub fn count_open(&self) -> Result<BTreeMap<State, usize>, StoreError> {
-        let mut counts = BTreeMap::new();
-        self.each_open_job(
-            |lane| !lane.is_backlog(),
-            |job| {
-                *counts.entry(job.state).or_default() += 1;
-                Ok(())
-            },
-        )?;
-        // All jobs of such a queue have the same state, so their rows are not needed.
-        for lane in Lane::ALL.into_iter().filter(|lane| lane.is_backlog()) {
-            let state = if lane == Lane::Download { State::Queued } else { State::Waiting };
-            for page in self.deps.store.pages(&OPEN_JOBS, &lane.prefix(), PAGE.get()) {
-                *counts.entry(state).or_default() += page?.len();
-            }
-        }
-        Ok(counts)
+    pub fn count_open(&self) -> Result<BTreeMap<State, u64>, StoreError> {
+        self.deps.store.count_open_jobs()
     }
 
     /// Whether the capture of a video is still to be made.
