@@ -60,18 +60,20 @@ mod new_videos;
 mod retries;
 mod updates;
 mod view;
+mod waiting;
 
 use approve::Approver;
-pub use approve::{Filter, Queue, ruling};
+pub use approve::{Filter, ruling};
 use checks::CheckPlanner;
 pub use checks::Late;
 pub use completeness::Completeness;
 use control::{Cause, list_again};
 pub use creators::uploads_of;
-pub use followed::{FollowedSources, SourceChecks};
+pub use followed::{FollowedSources, SourceChecks, is_known_list};
 use updates::Updates;
 use view::Views;
 pub use view::{Counts, RequestView};
+pub use waiting::Queue;
 
 /// Handle to the node's archive requests. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -229,7 +231,6 @@ impl Requests {
             return Err(RequestError::TooLong.into());
         }
         let (id, row) = self.find_or_create(text, group, wanted).await?;
-        self.followed.note(&row);
         let known = filtered_options(&row);
         let wanted = edit_options(known.clone())?;
         let (before, options) = (&known.options, &wanted.options);
@@ -433,9 +434,19 @@ impl Requests {
         after: Option<&[u8]>,
         limit: usize,
     ) -> Result<(Vec<RequestView>, Option<Vec<u8>>), StoreError> {
+        self.filtered_page(after, limit, &|_| true)
+    }
+
+    /// The same without the requests that are not wanted, whose views cost far more than their rows.
+    pub fn filtered_page(
+        &self,
+        after: Option<&[u8]>,
+        limit: usize,
+        is_wanted: &dyn Fn(&RequestRow) -> bool,
+    ) -> Result<(Vec<RequestView>, Option<Vec<u8>>), StoreError> {
         let rows = self.store.scan(&REQUESTS, b"", after, limit)?;
         let next = (rows.len() == limit).then(|| rows.last().map(|(key, _)| key.clone())).flatten();
-        let wanted = rows.iter().filter(|(_, row)| row.stand != RequestStatus::Removed);
+        let wanted = rows.iter().filter(|(_, row)| row.stand != RequestStatus::Removed && is_wanted(row));
         let views =
             wanted.map(|(_, row)| self.views.view(row, self.reuses_counts)).collect::<Result<_, _>>()?;
         Ok((views, next))
@@ -511,7 +522,6 @@ impl Requests {
             removed_imports::forget(&self.audience, id)?;
             self.ignore_later_files(&row.url).await?;
         }
-        self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
         self.jobs.wake();
         self.events.emit(Event::Request(change.request));
         Ok(())
@@ -799,7 +809,7 @@ impl Requests {
 
     /// Returns the followed sources that have stopped working.
     pub fn failing_sources(&self) -> Result<Vec<RequestRow>, StoreError> {
-        self.checks.failing_sources()
+        self.followed.failing()
     }
 
     /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.

@@ -32,6 +32,7 @@ mod decisions;
 mod engine;
 mod flusher;
 mod indexes;
+mod job_counts;
 mod migrate;
 mod record;
 mod revision;
@@ -211,6 +212,7 @@ pub struct Store {
     /// Notifies after each write to [`ACCESS_TABLES`].
     access: watch::Sender<()>,
     stamper: Arc<stamps::Stamper>,
+    job_counts: Arc<job_counts::JobCounts>,
     max_pace: Pace,
     /// Tables with at least one unreadable record.
     damaged: Arc<Mutex<BTreeSet<&'static str>>>,
@@ -256,6 +258,7 @@ impl Store {
             holdings: Changes::default(),
             captures: Changes::default(),
             followers: Arc::default(),
+            job_counts: Arc::default(),
             writes: revision::WriteCounter::default(),
             access: watch::Sender::new(()),
             max_pace: Pace::Urgent,
@@ -504,6 +507,7 @@ impl Store {
             for (key, value) in deferred {
                 batch.0.entry(key).or_insert(value);
             }
+            self.job_counts.note(&self.trees, batch)?;
             Ok(change.flatten())
         };
         let written = self.commits.write(&self.trees, &mut batch, prepare, |change| {

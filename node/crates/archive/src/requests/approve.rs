@@ -1,17 +1,16 @@
 //! Approval: lists the videos that wait for it, publishes the verdicts of members, and applies them to jobs and videos.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use horahora_ledger::{
-    apply::admission,
-    approval::{Approvals, subjects_of},
+    apply::admission::{self, Affected},
+    approval::Approvals,
     catalogue::Catalogue,
     events::{Event, Events},
-    feeds::{AppliedEntry, Feeds},
+    feeds::Feeds,
 };
 use horahora_protocol::{
-    Timestamp, VideoId,
-    approval::{Approve, GroupBlock, Ruling, Step, Subject, Verdict},
+    approval::{GroupBlock, Ruling, Step, Subject, Verdict},
     belonging::Belonging,
     entry::Body,
     group::GroupId,
@@ -20,24 +19,23 @@ use horahora_protocol::{
 };
 use horahora_sources::of_link;
 use horahora_storage::{
-    db::{Batch, Store, StoreError, blocking_wait, if_readable},
-    tables::{Code, JobKey, Lane, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
+    db::{Batch, StoreError, blocking_wait},
+    tables::VideoRow,
 };
 use horahora_system::{
     tasks::{Tasks, spawn_blocking},
     text::fold,
 };
-use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 
-use super::RequestError;
+use super::{
+    RequestError,
+    waiting::{Index, Queue, WaitingVideos},
+};
 use crate::jobs::{Deps, Jobs};
 
-/// Rows per database read.
-const PAGE: StepLimit = StepLimit::new("approval queue page", 200, 1..=5);
 /// Number of subjects in one entry of a block, or of its end.
 const SUBJECTS_PER_ENTRY: StepLimit = StepLimit::new("subjects of a block", limits::SUBJECTS, 1..=3);
-/// Maximum number of creators, and of tags, in a queue's overview.
-const MAX_COUNTED: usize = 30;
 
 /// Selects some of the waiting videos.
 #[derive(Debug, Clone, Default)]
@@ -47,53 +45,6 @@ pub struct Filter {
     /// Only videos with all of these words in the title, creator, tags or ID. Case does not matter.
     pub words: String,
 }
-
-/// Videos of a group that wait for approval. Those that wait for the download are sorted oldest first, those that wait to
-/// be shown newest first.
-#[derive(Debug, Clone)]
-pub struct Queue<Video = VideoRow> {
-    /// The selected videos, each with its category.
-    pub videos: Vec<(Video, Option<String>)>,
-    /// Number of videos that match the filter.
-    pub found: u64,
-    /// Number of waiting videos.
-    pub waiting: u64,
-    /// Time since when the oldest video waits.
-    pub since: Option<Timestamp>,
-    /// Number of videos per category. `None` counts those without a category.
-    pub categories: BTreeMap<Option<String>, u64>,
-    /// The creators with the most matching videos: one video of each, and their number.
-    pub creators: Vec<(Video, u64)>,
-    /// The most frequent tags of the matching videos.
-    pub tags: Vec<(String, u64)>,
-}
-
-impl Queue {
-    fn empty() -> Self {
-        Self {
-            videos: Vec::new(),
-            found: 0,
-            waiting: 0,
-            since: None,
-            categories: BTreeMap::new(),
-            creators: Vec::new(),
-            tags: Vec::new(),
-        }
-    }
-
-    /// The queue with only the videos that `admit` returns.
-    pub fn filter_map<Video>(self, admit: impl Fn(VideoRow) -> Option<Video>) -> Queue<Video> {
-        let Self { videos, found, waiting, since, categories, creators, tags } = self;
-        let videos =
-            videos.into_iter().filter_map(|(video, category)| Some((admit(video)?, category))).collect();
-        let creators =
-            creators.into_iter().filter_map(|(video, count)| Some((admit(video)?, count))).collect();
-        Queue { videos, found, waiting, since, categories, creators, tags }
-    }
-}
-
-/// A page of database keys, each with its video if that waits for approval.
-type WaitingPage = Vec<(Vec<u8>, Option<VideoRow>)>;
 
 impl Filter {
     /// The words, each as an ID and as text. A link stands for its video.
@@ -106,10 +57,11 @@ impl Filter {
         self.words.split_whitespace().map(|word| (id(word), fold(word))).collect()
     }
 
-    fn fits(&self, terms: &[(String, String)], video: &VideoRow, category: Option<&str>) -> bool {
-        if self.category.as_ref().is_some_and(|wanted| category.unwrap_or_default() != wanted) {
-            return false;
-        }
+    fn has_category(&self, category: Option<&str>) -> bool {
+        self.category.as_ref().is_none_or(|wanted| category.unwrap_or_default() == wanted)
+    }
+
+    fn has_terms(terms: &[(String, String)], video: &VideoRow) -> bool {
         let text = || {
             let parts = [video.title.as_str(), video.creator.as_deref().unwrap_or_default()];
             let parts: Vec<_> = parts.into_iter().chain(video.tags.iter().map(String::as_str)).collect();
@@ -124,18 +76,25 @@ impl Filter {
 /// Publishes and applies verdicts.
 #[derive(Debug, Clone)]
 pub(super) struct Approver {
-    store: Store,
     catalogue: Catalogue,
     feeds: Feeds,
     jobs: Jobs,
     events: Events,
     approvals: Approvals,
+    queues: WaitingVideos,
 }
 
 impl Approver {
     pub(super) fn new(deps: &Deps, jobs: Jobs) -> Self {
         let Deps { store, catalogue, feeds, events, .. } = deps.clone();
-        Self { approvals: catalogue.approvals().clone(), store, catalogue, feeds, jobs, events }
+        Self {
+            approvals: catalogue.approvals().clone(),
+            queues: WaitingVideos::new(store),
+            catalogue,
+            feeds,
+            jobs,
+            events,
+        }
     }
 
     /// Publishes a verdict about videos, creators or tags in a group, and applies it.
@@ -253,7 +212,7 @@ impl Approver {
         filter: &Filter,
         limit: usize,
     ) -> Result<Queue, StoreError> {
-        // The queue of a large tag takes seconds.
+        // The first read of a long queue takes seconds, and so does a search for words.
         blocking_wait(|| self.search(group, step, filter, limit))
     }
 
@@ -265,75 +224,26 @@ impl Approver {
         limit: usize,
     ) -> Result<Queue, StoreError> {
         let (rules, terms) = (self.approvals.rules(group), filter.terms());
-        let (mut queue, mut after) = (Queue::empty(), None::<Vec<u8>>);
-        let mut creators = BTreeMap::<_, (VideoId, u64)>::new();
-        let mut tags = BTreeMap::<String, u64>::new();
-        loop {
-            let page = match step {
-                Step::Fetch => self.to_fetch(group, after.as_deref())?,
-                Step::Show => self.to_show(group, after.as_deref())?,
-            };
-            let Some((last, _)) = page.last() else { break };
-            after = Some(last.clone());
-            for video in page.into_iter().filter_map(|(_, video)| video) {
-                let category = rules.category(&video.tags).map(str::to_owned);
-                queue.waiting += 1;
-                queue.since = Some(queue.since.map_or(video.added, |since| since.min(video.added)));
-                *queue.categories.entry(category.clone()).or_default() += 1;
-                if !filter.fits(&terms, &video, category.as_deref()) {
-                    continue;
-                }
-                queue.found += 1;
-                if let Some(id) = &video.creator_id {
-                    let key = (video.id.site().to_owned(), id.clone());
-                    creators.entry(key).or_insert_with(|| (video.id.clone(), 0)).1 += 1;
-                }
-                for tag in &video.tags {
-                    *tags.entry(tag.clone()).or_default() += 1;
-                }
-                if queue.videos.len() < limit {
-                    queue.videos.push((video, category));
+        let mut with_terms = BTreeSet::new();
+        if !terms.is_empty() {
+            for id in self.queues.read((*group, step), &rules, Index::ids)? {
+                if self.catalogue.video(&id)?.is_some_and(|video| Filter::has_terms(&terms, &video)) {
+                    with_terms.insert(id);
                 }
             }
         }
-        let mut creators: Vec<_> = creators.into_values().collect();
-        creators.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        for (id, count) in creators.into_iter().take(MAX_COUNTED) {
-            queue.creators.extend(self.catalogue.video(&id)?.map(|video| (video, count)));
-        }
-        queue.tags = tags.into_iter().collect();
-        queue.tags.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        queue.tags.truncate(MAX_COUNTED);
-        Ok(queue)
+        let queue = self.queues.read((*group, step), &rules, |index| {
+            index.summary(
+                |id, category| filter.has_category(category) && (terms.is_empty() || with_terms.contains(id)),
+                limit,
+            )
+        })?;
+        Ok(queue.filter_map(|id| self.catalogue.video(&id).ok()?))
     }
 
-    /// Returns the next jobs that wait for approval, each with its video if that belongs to the group.
-    fn to_fetch(&self, group: &GroupId, after: Option<&[u8]>) -> Result<WaitingPage, StoreError> {
-        let jobs = self.store.scan(&OPEN_JOBS, &Lane::Approval.prefix(), after, PAGE.get())?.into_iter();
-        jobs.map(|(place, key)| Ok((place, self.waits(&key, group)?))).collect()
-    }
-
-    /// Returns the next videos, each only if it waits to be shown in the group.
-    fn to_show(&self, group: &GroupId, after: Option<&[u8]>) -> Result<WaitingPage, StoreError> {
-        let videos = self.store.scan(&VIDEOS_BY_AGE, b"", after, PAGE.get())?.into_iter();
-        videos
-            .map(|(place, id)| {
-                let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
-                let waits =
-                    |row: &VideoRow| row.exclusion(group).is_some_and(|one| one.hold.code == Code::Approval);
-                Ok((place, row.filter(waits)))
-            })
-            .collect()
-    }
-
-    fn waits(&self, key: &JobKey, group: &GroupId) -> Result<Option<VideoRow>, StoreError> {
-        let JobKey::Capture { video } = key else { return Ok(None) };
-        let video = if_readable(self.store.get(&VIDEOS, video.as_str().as_bytes()))?;
-        Ok(video.filter(|video| video.groups.contains(group)))
-    }
-
-    /// Updates all videos when the rules of a group change, or when a verdict about a creator or a tag arrives.
+    /// Updates the videos that new rules of a group, or verdicts that do not name them, can change.
     pub(super) fn follow_approvals(&self, tasks: &Tasks) {
+        tasks.spawn("approval-queues", self.queues.clone().follow());
         let approver = self.clone();
         tasks.spawn("approvals", async move {
             let mut applied = approver.feeds.applied();
@@ -341,47 +251,44 @@ impl Approver {
             // Starts at 0, so that the first pass also covers verdicts from just before a crash.
             let mut known = 0;
             loop {
-                let revision = approver.approvals.revision();
-                let again = tokio::select! {
+                let (revision, mut affected) = (approver.approvals.revision(), Affected::default());
+                tokio::select! {
                     received = applied.recv() => match received {
-                        Ok(entry) => approver.affects_other_videos(&entry),
-                        Err(RecvError::Lagged(_)) => true,
+                        Ok(entry) => affected.add(&approver.catalogue, &entry.group, &entry.body),
+                        Err(RecvError::Lagged(_)) => affected.is_all = true,
                         Err(RecvError::Closed) => return,
                     },
                     changed = moved.changed(), if revision == known => {
                         if changed.is_err() {
                             return;
                         }
-                        false
                     }
-                    () = std::future::ready(()), if revision != known => true,
-                };
+                    () = std::future::ready(()), if revision != known => {}
+                }
                 // The rules may have changed at the same time as an entry arrived.
-                let again = again || revision != known;
+                affected.is_all |= revision != known;
                 known = revision;
-                if again {
-                    // The pass also covers the entries that have arrived in the meantime.
-                    applied = applied.resubscribe();
+                if affected.is_empty() {
+                    continue;
+                }
+                // One update also covers the entries that have arrived in the meantime.
+                loop {
+                    match applied.try_recv() {
+                        Ok(entry) => affected.add(&approver.catalogue, &entry.group, &entry.body),
+                        Err(TryRecvError::Lagged(_)) => affected.is_all = true,
+                        Err(TryRecvError::Empty | TryRecvError::Closed) => break,
+                    }
                 }
                 let updater = approver.clone();
-                if again && let Ok(Err(error)) = spawn_blocking(move || updater.update_all_videos()).await {
+                if let Ok(Err(error)) = spawn_blocking(move || updater.update_videos(&affected)).await {
                     tracing::error!("could not update the videos that wait for approval: {error}");
                 }
             }
         });
     }
 
-    /// Whether an entry is a verdict that affects more videos than it names.
-    fn affects_other_videos(&self, entry: &AppliedEntry) -> bool {
-        let (subjects, rules) = (subjects_of(&entry.body).1, self.approvals.rules(&entry.group));
-        // With this rule, a creator whose video was approved is not new any more, so the creator's other videos change as
-        // well.
-        let by_creator = [rules.approve, rules.show].contains(&Approve::NewCreators);
-        subjects.iter().any(|subject| by_creator || !matches!(subject, Subject::Video(_)))
-    }
-
-    fn update_all_videos(&self) -> Result<(), StoreError> {
-        admission::update_all(&self.catalogue)?;
+    fn update_videos(&self, affected: &Affected) -> Result<(), StoreError> {
+        admission::update_affected(&self.catalogue, affected)?;
         self.events.emit(Event::Videos);
         self.jobs.wake();
         self.events.emit(Event::Approvals);

@@ -14,7 +14,7 @@ use horahora_protocol::{
 use horahora_sources::{Ingest, is_arranged};
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{Code, JobKey, JobRow, REQUESTS, RequestRow, State},
+    tables::{Code, JobKey, JobRow, RequestRow, State},
 };
 use horahora_system::{clock::DAY_MS, tasks::spawn_blocking};
 use parking_lot::Mutex;
@@ -62,7 +62,6 @@ pub(super) struct Checks {
 /// Starts the checks that are due, and knows the interval of each source.
 #[derive(Debug)]
 pub(super) struct CheckPlanner {
-    store: Store,
     feeds: Feeds,
     ingest: Ingest,
     jobs: Jobs,
@@ -76,8 +75,8 @@ impl CheckPlanner {
     pub(super) fn new(store: Store, feeds: Feeds, ingest: Ingest, jobs: Jobs) -> Self {
         let set = std::env::var(VARIABLE).ok().and_then(|seconds| seconds.parse::<u64>().ok());
         let default_ms = set.filter(|seconds| *seconds > 0).map_or(DEFAULT_MS, |seconds| seconds * 1000);
-        let new_videos = Arc::new(Mutex::new(NewVideos::new(store.clone(), jobs.clone(), default_ms)));
-        Self { store, feeds, ingest, jobs, default_ms, longer: Mutex::default(), new_videos }
+        let new_videos = Arc::new(Mutex::new(NewVideos::new(store, jobs.clone(), default_ms)));
+        Self { feeds, ingest, jobs, default_ms, longer: Mutex::default(), new_videos }
     }
 
     /// Time between two searches for due sources.
@@ -138,20 +137,11 @@ impl CheckPlanner {
             .map_err(std::io::Error::other)?
     }
 
-    /// Returns the followed sources that have stopped working.
-    pub(super) fn failing_sources(&self) -> Result<Vec<RequestRow>, StoreError> {
-        let mut failing = Vec::new();
-        for (_, row) in self.store.readable(&REQUESTS)? {
-            if is_followed(&row) && !is_local(&row.url) {
-                let has_failed = |job: JobRow| job.state.ended() || keeps_failing(&job, self.default_ms);
-                if self.unfinished_listing(&row)?.is_some_and(has_failed)
-                    || self.failing_check(&row)?.is_some()
-                {
-                    failing.push(row);
-                }
-            }
-        }
-        Ok(failing)
+    /// Whether a request follows a source that has stopped working.
+    pub(super) fn is_failing(&self, row: &RequestRow) -> Result<bool, StoreError> {
+        let has_failed = |job: JobRow| job.state.ended() || keeps_failing(&job, self.default_ms);
+        Ok(is_followed(row)
+            && (self.unfinished_listing(row)?.is_some_and(has_failed) || self.failing_check(row)?.is_some()))
     }
 
     /// Returns the last failure of a followed source whose checks keep failing.

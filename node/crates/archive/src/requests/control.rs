@@ -49,9 +49,9 @@ async fn start_due(
     followed: &FollowedSources,
     now: Timestamp,
 ) -> Result<(), StoreError> {
+    followed.update()?;
     let (mut listed, mut all) = (Vec::new(), Vec::new());
     for (key, row) in store.scan(&REQUESTS, b"", None, usize::MAX)? {
-        followed.note(&row);
         all.extend(is_followed(&row).then(|| row.clone()));
         if awaits_first_listing(store, &row, now)? {
             list_again(store, jobs, &key, Cause::Schedule)?;

@@ -1,20 +1,23 @@
-//! The requests that follow a source. They are few among all requests, so their IDs are kept in memory.
+//! The requests that follow a source. They are read once, and then kept current in memory from the changed rows.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{
-    apply::requests::{find, is_local, options_of},
-    catalogue::source_names::source_key,
+    apply::requests::{is_local, options_of},
+    catalogue::source_names::{creator_of, source_key},
 };
-use horahora_protocol::{Cid, Timestamp, request::RequestStatus};
-use horahora_sources::of_link;
+use horahora_protocol::{Timestamp, request::RequestStatus};
+use horahora_sources::{is_arranged, of_link};
 use horahora_storage::{
-    db::{Store, StoreError},
-    tables::{Code, RequestRow},
+    db::{Changes, Store, StoreError, if_readable},
+    tables::{Code, REQUESTS, RequestRow},
 };
 use parking_lot::Mutex;
 
 use super::{Late, checks::CheckPlanner};
+
+/// The sources under their keys in [`REQUESTS`], so the newest is first.
+type Sources = BTreeMap<Vec<u8>, Source>;
 
 /// The checks of a followed source for new videos.
 #[derive(Debug, Clone, Default)]
@@ -30,28 +33,43 @@ pub struct SourceChecks {
 pub struct FollowedSources {
     store: Store,
     checks: Arc<CheckPlanner>,
-    /// The [`source_key`] of each request. The task that starts the checks adds the requests of other members.
-    keys: Arc<Mutex<BTreeMap<Cid, String>>>,
+    changes: Changes,
+    /// `None` until they are needed.
+    sources: Arc<Mutex<Option<Sources>>>,
+}
+
+#[derive(Debug)]
+struct Source {
+    /// Its [`source_key`].
+    key: String,
+    is_known_list: bool,
 }
 
 impl FollowedSources {
     pub(super) fn new(store: Store, checks: Arc<CheckPlanner>) -> Self {
-        Self { store, checks, keys: Arc::default() }
+        Self { changes: store.follow(&[REQUESTS.name()]), store, checks, sources: Arc::default() }
     }
 
     /// The requests whose [`source_key`] is wanted. Those that were never listed may turn out to be single videos.
     pub fn matching(&self, is_wanted: impl Fn(&str) -> bool) -> Result<Vec<RequestRow>, StoreError> {
-        let ids: Vec<Cid> =
-            self.keys.lock().iter().filter(|(_, key)| is_wanted(key)).map(|(id, _)| *id).collect();
-        let mut rows = Vec::new();
-        for id in ids {
-            if let Some(row) = find(&self.store, &id)?.map(|(_, row)| row).filter(may_follow) {
-                rows.push(row);
-            } else {
-                self.keys.lock().remove(&id);
+        self.rows(&mut |source| is_wanted(&source.key))
+    }
+
+    /// The requests for which [`is_known_list`] holds, and this number of the newest others.
+    pub fn lists(&self, max_unknown: usize) -> Result<Vec<RequestRow>, StoreError> {
+        let mut unknown = 0..max_unknown;
+        self.rows(&mut |source| source.is_known_list || unknown.next().is_some())
+    }
+
+    /// The followed sources that have stopped working.
+    pub(super) fn failing(&self) -> Result<Vec<RequestRow>, StoreError> {
+        let mut failing = Vec::new();
+        for row in self.lists(0)? {
+            if self.checks.is_failing(&row)? {
+                failing.push(row);
             }
         }
-        Ok(rows)
+        Ok(failing)
     }
 
     /// Unlike the view of a request, this reads none of its videos.
@@ -63,12 +81,50 @@ impl FollowedSources {
         Ok(SourceChecks { last: checks.last, next: checks.next, problem })
     }
 
-    /// Remembers a new or changed request if it follows its source.
-    pub(super) fn note(&self, row: &RequestRow) {
-        if may_follow(row) {
-            self.keys.lock().entry(row.id).or_insert_with(|| source_key(&row.url));
-        }
+    /// Applies the changes of requests, so that they do not pile up.
+    pub(super) fn update(&self) -> Result<(), StoreError> {
+        self.rows(&mut |_| false).map(drop)
     }
+
+    fn rows(&self, is_wanted: &mut dyn FnMut(&Source) -> bool) -> Result<Vec<RequestRow>, StoreError> {
+        let mut known = self.sources.lock();
+        // After an error, all requests are read again.
+        let sources = self.updated(known.take())?;
+        let keys: Vec<_> =
+            sources.iter().filter(|(_, source)| is_wanted(source)).map(|(key, _)| key.clone()).collect();
+        *known = Some(sources);
+        drop(known);
+        keys.iter().filter_map(|key| self.row(key).transpose()).collect()
+    }
+
+    fn updated(&self, known: Option<Sources>) -> Result<Sources, StoreError> {
+        let changed = self.changes.take();
+        let (mut sources, keys) = match known {
+            Some(sources) => (sources, changed.iter().map(|key| key[1..].to_vec()).collect()),
+            None => (Sources::new(), self.store.keys(&REQUESTS, None, usize::MAX)?),
+        };
+        for key in keys {
+            match self.row(&key)? {
+                Some(row) => sources
+                    .insert(key, Source { key: source_key(&row.url), is_known_list: is_known_list(&row) }),
+                None => sources.remove(&key),
+            };
+        }
+        Ok(sources)
+    }
+
+    fn row(&self, key: &[u8]) -> Result<Option<RequestRow>, StoreError> {
+        Ok(if_readable(self.store.get(&REQUESTS, key))?.filter(may_follow))
+    }
+}
+
+/// Before its first check, only the address or a limit to new videos shows that a request is a list.
+#[must_use]
+pub fn is_known_list(row: &RequestRow) -> bool {
+    row.is_list()
+        || is_arranged(&row.url)
+        || options_of(row).since.is_some()
+        || creator_of(&row.url).is_some()
 }
 
 fn may_follow(row: &RequestRow) -> bool {

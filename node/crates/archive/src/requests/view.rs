@@ -9,6 +9,7 @@ use horahora_ledger::{
     events::Events,
     feeds::Feeds,
     filters::{self, filtered_options},
+    reuse::{Pass, Revision},
     withdrawals::GroupWithdrawals,
 };
 use horahora_protocol::{
@@ -20,7 +21,7 @@ use horahora_protocol::{
 use horahora_sources::is_too_old;
 use horahora_storage::{
     blobs::Blobs,
-    db::{Batch, Store, StoreError},
+    db::{Batch, Store, StoreError, blocking_wait},
     tables::{
         ApprovalHold, CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS,
         VideoRow,
@@ -48,8 +49,6 @@ use horahora_system::secrets::has_secret;
 const MAX_IDS: usize = 1_000;
 /// Requests with fewer videos are counted for every view.
 const MIN_CACHED_VIDEOS: u64 = 10;
-/// Time for which the sum of a long request is reused, as a multiple of the time that it took to build.
-const REUSE_FACTOR: u64 = 20;
 
 /// Time after a request in which this node queues the media of videos that have only their details.
 const MEDIA_QUEUE_MS: u64 = 60_000;
@@ -185,6 +184,8 @@ pub(super) struct Views {
     checks: Arc<CheckPlanner>,
     blobs: Blobs,
     sums: Mutex<BTreeMap<Cid, CachedSum>>,
+    /// Held while a long request is counted, so that simultaneous views share the result.
+    counting: Mutex<()>,
 }
 
 impl Views {
@@ -201,6 +202,7 @@ impl Views {
             checks,
             blobs,
             sums: Mutex::default(),
+            counting: Mutex::default(),
         }
     }
 
@@ -423,24 +425,32 @@ impl Views {
         first: Vec<(Vec<u8>, VideoId)>,
         reuses_counts: bool,
     ) -> Result<Sum, StoreError> {
-        let begun = clock::steady();
-        let cached = self.sums.lock().get(&row.id).cloned();
-        let (sum, expires) = match cached.filter(|cached| cached.is_usable(row.count, begun, reuses_counts)) {
+        let usable = || {
+            let cached = self.sums.lock().get(&row.id).cloned();
+            cached.filter(|cached| {
+                let is_fresh = || {
+                    let now = clock::steady();
+                    cached.pass.is_recent(now) || cached.pass.is_current(Revision::of(&self.catalogue), now)
+                };
+                is_reusable([cached.count, row.count], is_fresh, reuses_counts)
+            })
+        };
+        let is_pass = row.count > MAX_IDS as u64 && usable().is_none();
+        let _turn = is_pass.then(|| blocking_wait(|| self.counting.lock()));
+        let (sum, pass) = match usable() {
             Some(cached) if cached.count == row.count => return Ok(cached.sum),
             // A list that is being read gains videos all the time, so only those are counted.
-            Some(CachedSum { sum, expires, .. }) => {
+            Some(CachedSum { sum, pass, .. }) => {
                 let added = videos_of(&self.store, &row.id, sum.last_key.as_deref(), MAX_IDS)?;
-                (self.sum(row, sum, added)?, expires)
+                (self.sum(row, sum, added)?, pass)
             }
+            None if row.count < MIN_CACHED_VIDEOS => return self.sum(row, Sum::default(), first),
             None => {
-                let sum = self.sum(row, Sum::default(), first)?;
-                let now = clock::steady();
-                (sum, now.plus_ms(now.ms_since(begun) * REUSE_FACTOR))
+                let (revision, begun) = (Revision::of(&self.catalogue), clock::steady());
+                (self.sum(row, Sum::default(), first)?, Pass::end(revision, begun, row.count as usize))
             }
         };
-        if row.count >= MIN_CACHED_VIDEOS {
-            self.sums.lock().insert(row.id, CachedSum { sum: sum.clone(), count: row.count, expires });
-        }
+        self.sums.lock().insert(row.id, CachedSum { sum: sum.clone(), count: row.count, pass });
         Ok(sum)
     }
 
@@ -636,16 +646,15 @@ struct CachedSum {
     sum: Sum,
     /// Number of videos that the request had.
     count: u64,
-    expires: Timestamp,
+    pass: Pass,
 }
 
-impl CachedSum {
-    fn is_usable(&self, count: u64, now: Timestamp, reuses_counts: bool) -> bool {
-        if self.count > MAX_IDS as u64 {
-            self.count <= count && (reuses_counts || now < self.expires)
-        } else {
-            self.count == count && reuses_counts
-        }
+/// Whether the sum of a request can be reused, given its number of videos then and now.
+fn is_reusable([counted, count]: [u64; 2], is_fresh: impl FnOnce() -> bool, reuses_counts: bool) -> bool {
+    if counted > MAX_IDS as u64 {
+        counted <= count && (reuses_counts || is_fresh())
+    } else {
+        counted == count && reuses_counts
     }
 }
 
@@ -763,18 +772,21 @@ mod tests {
 
     #[test]
     fn old_counts_are_reused_only_on_request_or_for_a_long_list() {
-        for (cached, count, now, reuses_counts, is_usable) in [
-            (200, 200, 0, false, false),
-            (200, 200, 9, true, true),
-            (200, 201, 0, true, false),
-            (10_000, 10_000, 0, false, true),
-            (10_000, 10_000, 9, false, false),
-            (10_000, 10_100, 0, false, true),
-            (10_000, 10_100, 9, false, false),
-            (10_000, 9_999, 0, true, false),
+        for (cached, count, is_fresh, reuses_counts, is_usable) in [
+            (200, 200, true, false, false),
+            (200, 200, false, true, true),
+            (200, 201, true, true, false),
+            (10_000, 10_000, true, false, true),
+            (10_000, 10_000, false, false, false),
+            (10_000, 10_100, true, false, true),
+            (10_000, 10_100, false, false, false),
+            (10_000, 9_999, true, true, false),
         ] {
-            let sum = CachedSum { sum: Sum::default(), count: cached, expires: Timestamp(5) };
-            assert_eq!(sum.is_usable(count, Timestamp(now), reuses_counts), is_usable, "{count} at {now}");
+            assert_eq!(
+                is_reusable([cached, count], || is_fresh, reuses_counts),
+                is_usable,
+                "{count}, {is_fresh}"
+            );
         }
     }
 }

@@ -23,6 +23,10 @@ use crate::{
     filters,
 };
 
+mod affected;
+
+pub use affected::Affected;
+
 /// Start time of paused jobs: the year 2100, so never.
 const NEVER: Timestamp = Timestamp(4_102_444_800_000);
 
@@ -280,7 +284,7 @@ fn update_job(
     Ok(Some(job))
 }
 
-/// Updates the videos that a verdict or a block names. [`update_all`] covers those of a creator or a tag.
+/// Updates the videos that a verdict or a block names. [`update_affected`] covers those of a creator or a tag.
 pub(crate) fn update_subjects(
     catalogue: &Catalogue,
     body: &Body,
@@ -297,6 +301,23 @@ pub(crate) fn update_subjects(
     Ok(())
 }
 
+/// Updates the videos that some verdicts can change.
+pub fn update_affected(catalogue: &Catalogue, affected: &Affected) -> Result<(), StoreError> {
+    if affected.is_all {
+        return update_all(catalogue);
+    }
+    for page in Vec::from_iter(affected.videos(catalogue)?).chunks(APPROVAL_PAGE.get()) {
+        let mut tx = Transaction::begin(&catalogue.store);
+        for id in page {
+            if let Some(video) = catalogue.video(id)? {
+                apply_verdicts(catalogue, &mut tx, &video)?;
+            }
+        }
+        tx.commit()?;
+    }
+    Ok(())
+}
+
 /// Updates all videos according to the current rules and verdicts.
 pub fn update_all(catalogue: &Catalogue) -> Result<(), StoreError> {
     let (store, mut after) = (&catalogue.store, None::<Vec<u8>>);
@@ -306,12 +327,16 @@ pub fn update_all(catalogue: &Catalogue) -> Result<(), StoreError> {
         let Some((last, _)) = page.last() else { return Ok(()) };
         after = Some(last.clone());
         for (_, video) in page {
-            match video.manifest {
-                None => update_video(store, catalogue.approvals(), &mut tx, None, &video.id)?,
-                Some(_) => update_visibility(catalogue, &mut tx, &video.id)?,
-            }
+            apply_verdicts(catalogue, &mut tx, &video)?;
         }
         tx.commit()?;
+    }
+}
+
+fn apply_verdicts(catalogue: &Catalogue, tx: &mut Transaction, video: &VideoRow) -> Result<(), StoreError> {
+    match video.manifest {
+        None => update_video(&catalogue.store, catalogue.approvals(), tx, None, &video.id),
+        Some(_) => update_visibility(catalogue, tx, &video.id),
     }
 }
 

@@ -14,7 +14,7 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId, approval::Step, filter::FilteredOptions, group::GroupId,
 };
 use horahora_sources::{COOKIES_BYTES, of_link, sites::pasted_links, standard_link};
-use horahora_storage::db::StoreError;
+use horahora_storage::{db::StoreError, tables::RequestRow};
 use horahora_system::{
     clock, read_text, secrets, settings::written, source_url::SourceError, tasks::spawn_blocking,
 };
@@ -23,6 +23,7 @@ use horahora_web::tr;
 use serde_json::Value;
 use url::Url;
 
+use self::visible::VisibleDownloads;
 use crate::{
     error::ApiError,
     services::{
@@ -32,6 +33,8 @@ use crate::{
     state::NodeParts,
 };
 
+mod visible;
+
 /// Submits and lists requests, and resumes paused sites.
 #[derive(Debug, Clone)]
 pub struct Archiving {
@@ -40,6 +43,7 @@ pub struct Archiving {
     requests: Requests,
     visibility: VisibilityRules,
     wanted: WantedList,
+    visible_downloads: VisibleDownloads,
     user_requests: UserRequests,
     /// The user who makes the requests.
     user: Option<NodeId>,
@@ -55,6 +59,7 @@ impl Archiving {
             requests: parts.requests.clone(),
             visibility: visibility.clone(),
             wanted: parts.wanted_list.clone(),
+            visible_downloads: VisibleDownloads::default(),
             user_requests: parts.accounts.user_requests.clone(),
             user: None,
             needed_ids: usize::MAX,
@@ -97,9 +102,14 @@ impl Archiving {
         limit: usize,
     ) -> Result<(Vec<RequestView>, Option<Vec<u8>>), ApiError> {
         let (mut items, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
+        let may_be_shown = |row: &RequestRow| {
+            viewer.is(Rank::Admin)
+                || !self.visibility.request_visibility(row).is_ok_and(|needed| needed > viewer.sees())
+        };
         // The key of the next page contains the id of the last request. This is always one that the viewer may see.
         loop {
-            let (found, next) = self.requests.page(after.as_deref(), limit - items.len())?;
+            let (found, next) =
+                self.requests.filtered_page(after.as_deref(), limit - items.len(), &may_be_shown)?;
             for view in found {
                 items.extend(self.shown_to(viewer, view)?);
             }
@@ -117,11 +127,12 @@ impl Archiving {
         totals: &Totals,
         matches: impl Fn(&Download) -> bool,
     ) -> impl Iterator<Item = Cid> {
-        let ids =
-            totals.downloads.iter().filter(move |download| matches(download)).map(|download| download.id);
-        ids.filter(move |id| {
-            viewer.is(Rank::Admin) || self.visibility.shows_request(viewer, id).unwrap_or(false)
-        })
+        let matching = totals.downloads.iter().filter(|download| matches(download));
+        let mut ids: Vec<Cid> = matching.map(|download| download.id).collect();
+        if !viewer.is(Rank::Admin) {
+            self.visible_downloads.retain(&self.visibility, viewer, &mut ids);
+        }
+        ids.into_iter()
     }
 
     /// A request as the viewer may see it. Others are reported as unknown.

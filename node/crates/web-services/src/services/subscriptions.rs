@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_accounts::{Accounts, Rank};
-use horahora_archive::requests::{FollowedSources, Requests, SourceChecks, uploads_of};
+use horahora_archive::requests::{FollowedSources, Requests, SourceChecks, is_known_list, uploads_of};
 use horahora_ledger::{
-    apply::requests::{options_of, videos_of},
+    apply::requests::videos_of,
     catalogue::{
         Catalogue,
         source_names::{
@@ -15,7 +15,6 @@ use horahora_ledger::{
 };
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, group::GroupId, request::RequestStatus};
 use horahora_search::{Directory, Page, Query, Search, Sort, mark_key, number, sort_name};
-use horahora_sources::is_arranged;
 use horahora_storage::tables::RequestRow;
 use horahora_system::{boxed, tasks::spawn_blocking, text::fold};
 use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
@@ -31,6 +30,8 @@ use crate::{
 const MAX_READ: usize = 1_000;
 /// Maximum number of entries of all lists together among which the newest videos are searched.
 const MAX_LISTED: usize = 5_000;
+/// Number of the newest unread links that are compared with the pages of known creators. Each costs a read for each site.
+const MAX_UNREAD_LINKS: usize = 200;
 /// Length of an ID in characters: short enough to type, and unique among thousands.
 const ID_CHARS: usize = 8;
 
@@ -149,7 +150,7 @@ impl Subscriptions {
                 searches.push(search);
             }
         }
-        let requests = self.requests(subscriber.viewer, |key| keys.contains(key))?;
+        let requests = self.visible(subscriber.viewer, self.followed.matching(|key| keys.contains(key))?)?;
         let creator = Some((site.to_owned(), id.to_owned()));
         Ok(Subscription { creator, searches, requests, ..Subscription::default() })
     }
@@ -157,7 +158,7 @@ impl Subscriptions {
     /// The requests that follow a link, in any of its forms.
     pub fn of_link(&self, viewer: Viewer, link: &str) -> Result<Vec<RequestRow>, ApiError> {
         let wanted = source_key(link);
-        self.requests(viewer, |key| key == wanted)
+        self.visible(viewer, self.followed.matching(|key| key == wanted)?)
     }
 
     /// Links to a creator's uploads on the original site. New requests use the first one.
@@ -199,7 +200,7 @@ impl Subscriptions {
     /// The names and requests of a group's subscriptions that visitors may see, the longest lists first.
     pub fn of_group(&self, group: &GroupId) -> Result<Vec<(String, RequestRow)>, ApiError> {
         let mut all = Vec::new();
-        for request in self.requests(Viewer::VISITOR, |_| true)? {
+        for request in self.visible(Viewer::VISITOR, self.followed.lists(0)?)? {
             if request.group == Some(*group) && request.is_list() {
                 let title = source_names::of_request(&self.catalogue.store, &request)?;
                 all.push((without_path(title.as_deref().unwrap_or(&request.url)), request));
@@ -315,12 +316,9 @@ impl Subscriptions {
         let visible: BTreeSet<&str> = visible.map(|entry| entry.term.as_str()).collect();
         let sites: BTreeSet<&str> = visible.iter().filter_map(|term| Some(term.split_once('/')?.0)).collect();
         let mut by_key = BTreeMap::<String, Subscription>::new();
-        for request in self.requests(viewer, |_| true)? {
+        for request in self.visible(viewer, self.followed.lists(MAX_UNREAD_LINKS)?)? {
             let creator = self.creator_of_link(&request.url, &sites)?;
-            // Before its first check, only the address or a limit to new videos shows that a request is a list.
-            let is_list =
-                request.is_list() || is_arranged(&request.url) || options_of(&request).since.is_some();
-            if creator.is_none() && !is_list {
+            if creator.is_none() && !is_known_list(&request) {
                 continue;
             }
             let key = creator
@@ -366,16 +364,12 @@ impl Subscriptions {
         Ok(all)
     }
 
-    /// The following requests that the viewer may see. This node can change only those of groups that it is a member of.
-    fn requests(
-        &self,
-        viewer: Viewer,
-        is_wanted: impl Fn(&str) -> bool,
-    ) -> Result<Vec<RequestRow>, ApiError> {
+    /// Those of the requests that the viewer may see. This node can change only those of groups that it is a member of.
+    fn visible(&self, viewer: Viewer, all: Vec<RequestRow>) -> Result<Vec<RequestRow>, ApiError> {
         let groups = self.catalogue.groups();
         let own = [groups.local(), self.visibility.feeds.home()];
         let mut requests = Vec::new();
-        for request in self.followed.matching(is_wanted)? {
+        for request in all {
             let takes_part = request.group.is_none_or(|group| {
                 own.contains(&group) || groups.get(&group).is_some_and(|view| groups.takes_part(&view))
             });
