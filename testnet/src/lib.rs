@@ -17,6 +17,7 @@ pub mod ports;
 pub mod process;
 pub mod repeated;
 pub mod report;
+pub mod routes;
 pub mod s3;
 pub mod stored;
 pub mod up;

@@ -46,16 +46,18 @@ pub async fn until_idle(node: &Node) -> Result<()> {
 
 /// The same, but jobs with these codes may remain.
 pub async fn until_idle_except(node: &Node, codes: &[&str]) -> Result<()> {
-    let is_idle = async || {
-        let jobs = node.get_as_admin("/api/v1/jobs").await?;
-        Ok(jobs["items"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .all(|job| codes.iter().any(|code| job["code"] == *code))
-            && node.get_as_admin("/api/v1/storage").await?["converting"] == 0)
-    };
-    node.until("all jobs are done and all files are written", is_idle).await
+    node.until("all jobs are done and all files are written", async || is_idle_except(node, codes).await)
+        .await
+}
+
+pub(crate) async fn is_idle_except(node: &Node, codes: &[&str]) -> Result<bool> {
+    let jobs = node.get_as_admin("/api/v1/jobs").await?;
+    Ok(jobs["items"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .all(|job| codes.iter().any(|code| job["code"] == *code))
+        && node.get_as_admin("/api/v1/storage").await?["converting"] == 0)
 }
 
 #[must_use]

@@ -25,10 +25,14 @@ impl Daemon {
         Ok(Self(command.spawn()?))
     }
 
+    pub(crate) fn id(&self) -> u32 {
+        self.0.id()
+    }
+
     /// Sends a signal, such as `STOP`.
     pub(super) async fn signal(&self, name: &str) -> Result<()> {
         let mut kill = Command::new("kill");
-        kill.args(["-s", name]).arg(self.0.id().to_string());
+        kill.args(["-s", name]).arg(self.id().to_string());
         output(kill).await.map(drop)
     }
 

@@ -67,6 +67,7 @@ impl Column {
         let found = path.split('.').try_fold(results, step);
         let number = match found.with_context(|| format!("the results have no {path}"))? {
             Value::Null => return Ok("–".to_owned()),
+            Value::String(text) => return Ok(format!("`{text}`")),
             Value::Array(items) => items.len() as f64,
             other => other.as_f64().with_context(|| format!("{path} is no number"))? * self.factor,
         };
@@ -97,7 +98,12 @@ impl Table {
 }
 
 fn step<'a>(value: &'a Value, name: &str) -> Option<&'a Value> {
-    let Value::Array(items) = value else { return value.get(name) };
+    let items = match value {
+        Value::Array(items) => items,
+        // A part that was not measured has none of its figures.
+        Value::Null => return Some(value),
+        other => return other.get(name),
+    };
     let has = |item: &Value, text: &str| {
         item.as_object().is_some_and(|fields| fields.values().any(|field| field == text))
     };
@@ -134,6 +140,17 @@ mod tests {
             "| Work | Time (s), aim ≤ 2 | Rate, aim ≥ 0.5 | Faults |\n|---|---|---|---|\n\
              | Import | **2.5** | – | 1 |\n| First | 2.0 | **0.25** | 0 |\n"
         );
+    }
+
+    #[test]
+    fn texts_are_shown_and_a_part_that_was_not_measured_is_empty() {
+        let table = Table {
+            title: "Place",
+            rows: &[("1", "0"), ("2", "1")],
+            columns: const { &[column("Name", "*.name", 0)] },
+        };
+        let text = table.markdown(&json!([{ "name": "/search" }, null])).unwrap();
+        assert!(text.ends_with("| 1 | `/search` |\n| 2 | – |\n"), "{text}");
     }
 
     #[test]
