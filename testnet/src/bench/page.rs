@@ -27,8 +27,8 @@ const PEOPLE: usize = 20;
 const PASSWORD: &str = "correct horse battery";
 /// Number of videos on one page of an app.
 const PAGE: usize = 100;
-/// Requests per second for the pages of Manage, which only a few people open.
-const MANAGE_RATE: u64 = 2;
+/// Requests per second for the pages of Manage, which only a few people open. Five seconds give a hundred requests.
+const MANAGE_RATE: u64 = 20;
 const MAIN: [&str; 6] = ["empty handler", "home", "search", "tag", "watch", "app: 100 videos"];
 const MANAGE_PAGES: [(&str, &str); 5] = [
     ("manage: overview", "/overview"),
@@ -66,16 +66,30 @@ pub(super) struct Load {
 #[derive(Debug, Serialize)]
 pub(super) struct Kind {
     name: &'static str,
-    p50_ms: f64,
-    p95_ms: f64,
+    #[serde(flatten)]
+    times: Times,
     /// 95th percentile relative to that of the empty handler.
     ratio: f64,
 }
 
+/// Times until the complete response.
+#[derive(Debug, Serialize)]
+struct Times {
+    /// A single request before the load. It pays for the caches that the others use.
+    first_ms: f64,
+    p50_ms: f64,
+    p95_ms: f64,
+    /// The slowest request of the load. A percentile hides a cache that is filled again now and then.
+    max_ms: f64,
+}
+
 impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { name, p50_ms, p95_ms, ratio } = self;
-        write!(f, "{name}: p50 {p50_ms:.2} ms, p95 {p95_ms:.2} ms, {ratio:.1} x an empty handler")
+        let Self { name, times: Times { first_ms, p50_ms, p95_ms, max_ms }, ratio } = self;
+        write!(
+            f,
+            "{name}: first {first_ms:.2} ms, p50 {p50_ms:.2} ms, p95 {p95_ms:.2} ms ({ratio:.1} x an empty handler), slowest {max_ms:.2} ms"
+        )
     }
 }
 
@@ -163,9 +177,10 @@ async fn archive_home(options: &PageOptions, prepared: &Prepared, empty: Option<
     let mut node = prepared.public_archive(options.videos).await?;
     node.restart().await?;
     until_quiet(&node).await?;
+    let measured = kind(&node, "archive", vec!["/".to_owned()], None, empty, &options.load).await?;
     let page = node.bytes("/").await?;
     ensure!(String::from_utf8_lossy(&page).contains("id=\"newest\""), "the home page is that of the group");
-    kind(&node, "archive", vec!["/".to_owned()], None, empty, &options.load).await
+    Ok(measured)
 }
 
 /// Waits until the node has merged its index and checked its data. That work would slow down only the first measurements.
@@ -188,10 +203,9 @@ pub(super) async fn kind(
     empty: Option<&Kind>,
     options: &Load,
 ) -> Result<Kind> {
-    let (p50_ms, p95_ms) =
-        load(node, paths, authorization, options).await.with_context(|| name.to_owned())?;
-    let ratio = p95_ms / empty.map_or(p95_ms, |empty| empty.p95_ms);
-    Ok(Kind { name, p50_ms, p95_ms, ratio })
+    let times = load(node, paths, authorization, options).await.with_context(|| name.to_owned())?;
+    let ratio = times.p95_ms / empty.map_or(times.p95_ms, |empty| empty.times.p95_ms);
+    Ok(Kind { name, times, ratio })
 }
 
 /// Creates an account and returns its cookie.
@@ -233,24 +247,18 @@ async fn comes_and_says(node: &Node, options: &Load) -> Result<f64> {
     Ok(took[took.len() / 2])
 }
 
-/// Median and 95th percentile of the time until the complete response.
-async fn load(
-    node: &Node,
-    paths: Vec<String>,
-    authorization: Option<&str>,
-    options: &Load,
-) -> Result<(f64, f64)> {
+async fn load(node: &Node, paths: Vec<String>, authorization: Option<&str>, options: &Load) -> Result<Times> {
     let (client, paths) = (Arc::new(Client::builder().no_proxy().build()?), Arc::new(paths));
     let (count, gap) =
         (options.rate * options.seconds, Duration::from_secs(1) / u32::try_from(options.rate)?);
     // The first tick of an interval is immediate.
-    let begun = tokio::time::interval(gap).tick().await;
-    let ask = |number: u64| {
+    let started = tokio::time::interval(gap).tick().await;
+    // `due` is the planned start, as the time since `started`.
+    let ask = |number: u64, due: Duration| {
         let (client, url) =
             (Arc::clone(&client), node.url(&paths[usize::try_from(number).unwrap_or(0) % paths.len()]));
-        let due = begun + gap * u32::try_from(number).unwrap_or(u32::MAX);
         async move {
-            tokio::time::sleep_until(due).await;
+            tokio::time::sleep_until(started + due).await;
             let request = client.get(&url);
             let request =
                 authorization.into_iter().fold(request, |request, text| request.header(AUTHORIZATION, text));
@@ -263,11 +271,34 @@ async fn load(
             ensure!(response.url().path() != "/login", "{url} needs a login");
             response.bytes().await?;
             // Measured from the planned start, so that a delayed request also counts its waiting time.
-            Ok(due.elapsed().as_secs_f64() * 1000.0)
+            anyhow::Ok((started + due).elapsed().as_secs_f64() * 1000.0)
         }
     };
-    let mut all = join_all((0..count).map(ask)).await.into_iter().collect::<Result<Vec<f64>>>()?;
+    let first_ms = ask(0, Duration::ZERO).await?;
+    let begun = started.elapsed();
+    let planned = |number: u64| ask(number, begun + gap * u32::try_from(number).unwrap_or(u32::MAX));
+    let mut all = join_all((0..count).map(planned)).await.into_iter().collect::<Result<Vec<f64>>>()?;
     all.sort_by(f64::total_cmp);
-    let at = |part: f64| all[((all.len() - 1) as f64 * part) as usize];
-    Ok((at(0.5), at(0.95)))
+    let at = |percent: usize| percentile(&all, percent).context("the load has no requests");
+    Ok(Times { first_ms, p50_ms: at(50)?, p95_ms: at(95)?, max_ms: at(100)? })
+}
+
+/// The smallest of the sorted values that this percentage of them does not exceed.
+fn percentile(sorted: &[f64], percent: usize) -> Option<f64> {
+    sorted.get((sorted.len() * percent).div_ceil(100).checked_sub(1)?).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::percentile;
+
+    #[test]
+    fn the_95th_percentile_of_ten_requests_is_the_slowest() {
+        let times: Vec<f64> = (1..=10).map(f64::from).collect();
+        assert_eq!(
+            [50, 95, 100].map(|percent| percentile(&times, percent)),
+            [Some(5.0), Some(10.0), Some(10.0)]
+        );
+        assert_eq!(percentile(&[], 95), None);
+    }
 }
