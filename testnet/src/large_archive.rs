@@ -1,6 +1,6 @@
 //! A node with a large archive. Its videos are generated database rows that share one real file.
 
-use std::{path::Path, time::Duration};
+use std::{ops::Range, path::Path, time::Duration};
 
 use anyhow::{Context, Result};
 use fastrand::Rng;
@@ -27,6 +27,10 @@ const BEGUN: u64 = 1_199_145_600_000;
 const YEARS: u64 = 18 * 365 * 86_400_000;
 /// In a public archive, one of this many videos has left its site.
 const GONE_INTERVAL: usize = 50;
+/// Name of the group of a public archive.
+pub const PUBLIC_GROUP: &str = "Archive";
+/// Number of the first video of a public archive. The tags of the made-up site list only lower numbers.
+pub const FIRST_PUBLIC_VIDEO: usize = 10_000_000;
 /// Maximum time for indexing all videos.
 pub const INDEXED: Duration = Duration::from_secs(600);
 
@@ -49,32 +53,35 @@ pub async fn large_node(videos: usize) -> Result<(Node, f64)> {
 /// When the node fails.
 pub async fn large_public_node(videos: usize) -> Result<(Node, f64)> {
     let mut node = Node::at_with(&fixture().await?, &["--encoders", "0"]).await?;
-    node.post("/api/v1/groups", &json!({ "name": "Archive", "private": false, "copies": 0 })).await?;
-    let group = node.group("Archive").await?;
+    node.post("/api/v1/groups", &json!({ "name": PUBLIC_GROUP, "private": false, "copies": 0 })).await?;
+    let group = node.group(PUBLIC_GROUP).await?;
     let sample = sample_in(&node, group["id"].as_str().context("a group")?).await?;
     let remove_some = |number: usize, row: &mut VideoRow| {
         row.gone = number.is_multiple_of(GONE_INTERVAL).then_some(row.added);
     };
-    let seconds = multiply_with(&mut node, &sample.id, videos, remove_some).await?;
+    let seconds =
+        multiply_with(&mut node, &sample.id, FIRST_PUBLIC_VIDEO..FIRST_PUBLIC_VIDEO + videos, remove_some)
+            .await?;
     Ok((node, seconds))
 }
 
 /// Adds generated videos that share the captures of a node's only video. Returns the seconds until the search found them all.
 pub async fn multiply(node: &mut Node, video: &VideoId, videos: usize) -> Result<f64> {
-    multiply_with(node, video, videos, |_, _| {}).await
+    multiply_with(node, video, 0..videos, |_, _| {}).await
 }
 
 async fn multiply_with(
     node: &mut Node,
     video: &VideoId,
-    videos: usize,
+    numbers: Range<usize>,
     change: impl Fn(usize, &mut VideoRow),
 ) -> Result<f64> {
     node.stop().await?;
     let db = node.data().join("db");
     let store = Store::open(&db)?;
     let sample = store.get(&VIDEOS, video.as_str().as_bytes())?.context("the node has the video")?;
-    write(&store, &sample, videos, change)?;
+    let videos = numbers.len();
+    write(&store, &sample, numbers, change)?;
     drop(store);
     let begun = clock::now();
     node.restart().await?;
@@ -119,17 +126,17 @@ pub fn fill_with(
     videos: usize,
     change: impl Fn(usize, &mut VideoRow),
 ) -> Result<()> {
-    write(&Store::open(db)?, sample, videos, change)
+    write(&Store::open(db)?, sample, 0..videos, change)
 }
 
 fn write(
     store: &Store,
     sample: &VideoRow,
-    videos: usize,
+    numbers: Range<usize>,
     change: impl Fn(usize, &mut VideoRow),
 ) -> Result<()> {
     let (mut batch, mut rng) = (Transaction::begin(store), Rng::with_seed(1));
-    for number in 0..videos {
+    for number in numbers {
         let id: VideoId = format!("niconico:sm{number}").parse()?;
         let creator = zipf(&mut rng, CREATORS_OF);
         let added = Timestamp(BEGUN + YEARS + number as u64);

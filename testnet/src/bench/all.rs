@@ -19,7 +19,7 @@ use super::{command::Bench, prepared::Prepared};
 use crate::{cluster::shared_dir, report};
 
 mod build;
-mod computer;
+pub(super) mod computer;
 mod subjects;
 
 use build::Build;
@@ -123,7 +123,7 @@ async fn measure_within(
 }
 
 async fn measure(subject: &Subject, is_quick: bool, prepared: &Prepared) -> Result<Value> {
-    let count = if is_quick || subject.is_deterministic { 1 } else { ROUNDS };
+    let count = if is_quick || subject.has_one_round { 1 } else { ROUNDS };
     let mut runs = Vec::new();
     for [full, quick] in subject.runs {
         let line = if is_quick { quick } else { full };

@@ -1,6 +1,6 @@
 //! The command `testnet bench`: its arguments, and the output of the results.
 
-use std::{fmt::Display, io::Write as _};
+use std::{fmt::Display, io::Write as _, path::PathBuf};
 
 use anyhow::Result;
 use clap::{Args, Parser, Subcommand};
@@ -8,8 +8,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    all, claims, cost, exchange, history, lines, lists, lookup, media, page, prepared::Prepared, rest,
-    search, serve, sync,
+    all, claims, cost, exchange, growth, history, lines, lists, lookup, media, page, peers,
+    prepared::Prepared, rest, search, serve, sync,
 };
 
 /// Options of the command.
@@ -18,6 +18,9 @@ pub struct Arguments {
     /// Print the results of a single benchmark as JSON
     #[arg(long, global = true)]
     json: bool,
+    /// Keep the large archives of a single benchmark in this folder, for later runs. Empty it when stored data changes
+    #[arg(long, global = true, value_name = "DIR")]
+    archives: Option<PathBuf>,
     #[command(subcommand)]
     what: What,
 }
@@ -37,6 +40,8 @@ pub(super) enum Bench {
     Claims(claims::ClaimsOptions),
     /// Transfer of blobs between nodes, compared with a plain TCP copy
     Exchange(exchange::ExchangeOptions),
+    /// Every route and command in each role, with a small and a large archive. Lists those whose time grows most
+    Growth(growth::GrowthOptions),
     /// Memory of a node that imports large watch histories
     History(history::HistoryOptions),
     /// Memory for a Jellyfin app's list of all videos, compared with the size of the list
@@ -47,6 +52,8 @@ pub(super) enum Bench {
     Media(media::MediaOptions),
     /// Pages of a large archive, compared with an empty handler
     Page(page::PageOptions),
+    /// Copying folders of videos to a second node, compared with IPFS and Syncthing
+    Peers(peers::PeersOptions),
     /// An idle node: start time, memory and processor time. Also the scrub, compared with hashing alone
     Rest(rest::RestOptions),
     /// Search in the subtitles of a large archive, compared with an empty handler
@@ -68,11 +75,12 @@ pub(super) struct Figures {
 }
 
 /// Runs the command.
-pub async fn run(Arguments { json, what }: Arguments) -> Result<()> {
+pub async fn run(Arguments { json, archives, what }: Arguments) -> Result<()> {
     match what {
         What::All(options) => Box::pin(all::run(&options)).await,
         What::One(bench) => {
-            let figures = Box::pin(bench.measure(&Prepared::new()?)).await?;
+            let prepared = archives.map_or_else(Prepared::new, Prepared::kept_in)?;
+            let figures = Box::pin(bench.measure(&prepared)).await?;
             let text = if json { format!("{:#}\n", figures.json) } else { figures.text };
             Ok(std::io::stdout().write_all(text.as_bytes())?)
         }
@@ -84,11 +92,13 @@ impl Bench {
         match self {
             Self::Claims(options) => figures(&claims::claims(options)),
             Self::Exchange(options) => figures(&exchange::exchange(options).await?),
+            Self::Growth(options) => figures(&Box::pin(growth::growth(options, prepared)).await?),
             Self::History(options) => figures(&history::history(options).await?),
             Self::Lists(options) => figures(&lists::lists(options, prepared).await?),
             Self::Lookup(options) => figures(&lookup::lookup(options).await?),
             Self::Media(options) => figures(&media::media(options).await?),
             Self::Page(options) => figures(&page::page(options, prepared).await?),
+            Self::Peers(options) => figures(&Box::pin(peers::peers(options)).await?),
             Self::Rest(options) => figures(&rest::rest(options, prepared).await?),
             Self::Search(options) => figures(&search::search(options, prepared).await?),
             Self::Serve(options) => figures(&serve::serve(options).await?),

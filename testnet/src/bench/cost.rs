@@ -23,7 +23,7 @@ use crate::{
 mod encrypted;
 mod home;
 mod meter;
-mod sources;
+pub(super) mod sources;
 
 use encrypted::Comparison;
 use home::Home;
@@ -261,7 +261,7 @@ async fn import(node: &Node, dir: &Path, way: Way) -> Result<()> {
     node.cli_json(&args).await.map(drop)
 }
 
-async fn join(friend: &Node, founder: &Node) -> Result<()> {
+pub(super) async fn join(friend: &Node, founder: &Node) -> Result<()> {
     let ticket = founder.cli_json(&["invite"]).await?;
     friend.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().context("a ticket")?]).await.map(drop)
 }
@@ -276,7 +276,7 @@ async fn until_whole(node: &Node) -> Result<()> {
     node.until("the video is stored", async || Ok(only_video(node).await?["held"] == "whole")).await
 }
 
-async fn received_bytes(node: &Node) -> Result<f64> {
+pub(super) async fn received_bytes(node: &Node) -> Result<f64> {
     node.get_as_admin("/api/v1/nodes").await?["items"][0]["bytes_in"].as_f64().context("received bytes")
 }
 

@@ -1,9 +1,12 @@
 //! Large data folders, which take minutes to make. Each is made once, and every round gets its own copy.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
 
 use anyhow::{Result, ensure};
-use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use tokio::process::Command;
 
@@ -14,12 +17,12 @@ use crate::{
 };
 
 pub(super) struct Prepared {
-    dir: TempDir,
-    origins: Mutex<BTreeMap<String, Origin>>,
+    dir: PathBuf,
+    _temporary: Option<TempDir>,
 }
 
 /// Facts from the making of a data folder. Only the archive with subtitles has more than the first.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Origin {
     pub(super) indexed_s: f64,
     pub(super) subtitles_bytes: u64,
@@ -30,7 +33,14 @@ pub(super) struct Origin {
 
 impl Prepared {
     pub(super) fn new() -> Result<Self> {
-        Ok(Self { dir: TempDir::with_prefix("horahora-bench-")?, origins: Mutex::default() })
+        let temporary = TempDir::with_prefix("horahora-bench-")?;
+        Ok(Self { dir: temporary.path().to_owned(), _temporary: Some(temporary) })
+    }
+
+    /// Uses the data folders that earlier runs have left in `dir`, and leaves new ones.
+    pub(super) fn kept_in(dir: PathBuf) -> Result<Self> {
+        fs::create_dir_all(&dir)?;
+        Ok(Self { dir, _temporary: None })
     }
 
     /// A stopped node with this many indexed videos.
@@ -59,15 +69,19 @@ impl Prepared {
         name: &str,
         make: impl Future<Output = Result<(Node, Origin)>>,
     ) -> Result<(Node, Origin)> {
-        let folder = self.dir.path().join(name);
-        let known = self.origins.lock().get(name).cloned();
+        let (folder, origin_file) = (self.dir.join(name), self.dir.join(format!("{name}.json")));
+        let known =
+            fs::read(&origin_file).ok().and_then(|bytes| serde_json::from_slice::<Origin>(&bytes).ok());
         let origin = match known {
             Some(origin) => origin,
             None => {
                 let (mut node, origin) = make.await?;
                 node.stop().await?;
+                if folder.exists() {
+                    fs::remove_dir_all(&folder)?;
+                }
                 copy_folder(node.data(), &folder).await?;
-                self.origins.lock().insert(name.to_owned(), origin.clone());
+                fs::write(&origin_file, serde_json::to_vec(&origin)?)?;
                 origin
             }
         };

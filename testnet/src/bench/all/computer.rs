@@ -24,14 +24,17 @@ pub(super) fn processor() -> Result<String> {
 }
 
 pub(super) fn check_needs(needs: &[&str]) -> Result<()> {
-    let path = env::var_os("PATH").unwrap_or_default();
     let is_met = |need: &str| match need {
         ROOT => fs::metadata("/proc/self").is_ok_and(|process| process.uid() == 0),
-        program => env::split_paths(&path).any(|dir| dir.join(program).is_file()),
+        program => is_on_path(program),
     };
     let missing: Vec<_> = needs.iter().copied().filter(|need| !is_met(need)).collect();
     ensure!(missing.is_empty(), "it needs {}", missing.join(" and "));
     Ok(())
+}
+
+pub(in crate::bench) fn is_on_path(program: &str) -> bool {
+    env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(|dir| dir.join(program).is_file())
 }
 
 /// Data folders in memory would hide the cost of reads, writes and syncs.

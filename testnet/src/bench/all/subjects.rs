@@ -9,12 +9,63 @@ pub(super) struct Subject {
     pub(super) needs: &'static [&'static str],
     /// Arguments of `testnet bench`: for the measurement, and for `--quick`. The paths in tables begin with the index of a run.
     pub(super) runs: &'static [[&'static str; 2]],
-    pub(super) is_deterministic: bool,
+    /// For results that never differ, and for a ranking, which has no median.
+    pub(super) has_one_round: bool,
     pub(super) tables: &'static [Table],
 }
 
 /// The most important subjects come first, because a time limit cuts off the last ones.
-pub(super) const SUBJECTS: [Subject; 9] = [COST, PAGE, REST, SEARCH, SERVE, EXCHANGE, SYNC, LISTS, CLAIMS];
+pub(super) const SUBJECTS: [Subject; 11] =
+    [PEERS, COST, PAGE, GROWTH, REST, SEARCH, SERVE, EXCHANGE, SYNC, LISTS, CLAIMS];
+
+const PEERS: Subject = Subject {
+    name: "peers",
+    // The measurement fails without the programs that it names. The trial takes those that are on the path.
+    needs: &[],
+    runs: &[[
+        "peers --programs horahora,ipfs,syncthing",
+        "peers --films 1 --film-seconds 10 --clips 2 --downloads 2 --quiet-seconds 1",
+    ]],
+    has_one_round: false,
+    tables: &[
+        Table {
+            title: "Processor seconds",
+            rows: &[
+                ("8 films, 1.2 GB", "films"),
+                ("200 clips, 0.6 GB", "clips"),
+                ("100 downloads, 0.3 GB", "downloads"),
+            ],
+            columns: &[
+                column("Horahora", "0.folders.*.horahora.cpu_s", 1),
+                column("Kubo", "0.folders.*.ipfs.cpu_s", 1),
+                column("Syncthing", "0.folders.*.syncthing.cpu_s", 1),
+                column("× the better peer", "0.folders.*.of_better_peer", 2).at_most(0.5),
+                column("× Syncthing", "0.folders.*.of_syncthing", 2).at_most(1.0),
+            ],
+        },
+        Table {
+            title: "Bytes, × the files",
+            rows: &[("Horahora", "horahora"), ("Kubo", "ipfs"), ("Syncthing", "syncthing")],
+            columns: &[
+                column("Films: received", "0.folders.films.*.received_ratio", 3),
+                column("On disk", "0.folders.films.*.disk_ratio", 3),
+                column("Clips: received", "0.folders.clips.*.received_ratio", 3),
+                column("On disk", "0.folders.clips.*.disk_ratio", 3),
+                column("Downloads: received", "0.folders.downloads.*.received_ratio", 3),
+                column("On disk", "0.folders.downloads.*.disk_ratio", 3),
+            ],
+        },
+        Table {
+            title: "Work of the first node",
+            rows: &[
+                ("Importing a film", "films"),
+                ("Importing a clip", "clips"),
+                ("Archiving a clip", "downloads"),
+            ],
+            columns: &[column("Processor seconds", "0.folders.*.adding_s_per_video", 3)],
+        },
+    ],
+};
 
 const COST: Subject = Subject {
     name: "cost",
@@ -23,7 +74,7 @@ const COST: Subject = Subject {
         "cost --only h264 --only vp9 --home-videos 0 --encrypted-films 0 --large-gb 0 --idle-s 0",
         "cost --only h264 --only vp9 --home-videos 0 --encrypted-films 0 --large-gb 0 --idle-s 0 --minutes 1",
     ]],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[
         Table {
             title: "Node",
@@ -76,7 +127,7 @@ const PAGE: Subject = Subject {
         ["page --main --seconds 5 --videos 10000", "page --main --seconds 1 --rate 5 --videos 200"],
         ["page --main --seconds 5 --videos 200000", "page --main --seconds 1 --rate 5 --videos 300"],
     ],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[
         Table {
             title: "Request",
@@ -95,8 +146,12 @@ const PAGE: Subject = Subject {
                 ("Settings", "manage: settings"),
             ],
             columns: &[
-                column("10,000 videos (ms)", "0.kinds.*.p95_ms", 1),
-                column("200,000 videos (ms)", "1.kinds.*.p95_ms", 1),
+                column("10,000 videos: first (ms)", "0.kinds.*.first_ms", 1),
+                column("95th percentile", "0.kinds.*.p95_ms", 1),
+                column("Slowest", "0.kinds.*.max_ms", 1),
+                column("200,000 videos: first (ms)", "1.kinds.*.first_ms", 1),
+                column("95th percentile", "1.kinds.*.p95_ms", 1),
+                column("Slowest", "1.kinds.*.max_ms", 1),
             ],
         },
         Table {
@@ -114,11 +169,59 @@ const PAGE: Subject = Subject {
     ],
 };
 
+const GROWTH: Subject = Subject {
+    name: "growth",
+    needs: &[],
+    runs: &[["growth", "growth --small 100 --large 300"]],
+    has_one_round: true,
+    tables: &[
+        Table {
+            title: "Role",
+            rows: &[
+                ("Visitor", "visitor"),
+                ("Viewer", "viewer"),
+                ("Trusted", "trusted"),
+                ("Moderator", "moderator"),
+                ("Admin", "admin"),
+                ("Commands", "shell"),
+            ],
+            columns: &[
+                column("Requests", "0.roles.*.requests", 0),
+                column("Growing with their response", "0.roles.*.long", 0),
+                column("Others, growing at first", "0.roles.*.growing_at_first", 0),
+                column("Others, growing when repeated", "0.roles.*.growing_when_repeated", 0).at_most(0.0),
+            ],
+        },
+        Table {
+            title: "Rank",
+            rows: &[
+                ("1", "0"),
+                ("2", "1"),
+                ("3", "2"),
+                ("4", "3"),
+                ("5", "4"),
+                ("6", "5"),
+                ("7", "6"),
+                ("8", "7"),
+            ],
+            columns: &[
+                column("Request", "0.worst.*.request", 0),
+                column("Role", "0.worst.*.role", 0),
+                column("2,000 videos: first (ms)", "0.worst.*.small.first_ms", 0),
+                column("Repeated", "0.worst.*.small.repeated_ms", 0),
+                column("200,000 videos: first (ms)", "0.worst.*.large.first_ms", 0),
+                column("Repeated", "0.worst.*.large.repeated_ms", 0),
+                column("Response (kB)", "0.worst.*.large.bytes", 1).times(1e-3),
+            ],
+        },
+    ],
+};
+
 const REST: Subject = Subject {
     name: "rest",
     needs: &[],
     runs: &[["rest --seconds 20 --film 60", "rest --seconds 1 --film 10 --videos 300"]],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[
         Table {
             title: "Videos",
@@ -143,7 +246,7 @@ const SEARCH: Subject = Subject {
     name: "search",
     needs: &[],
     runs: &[["search --seconds 5", "search --seconds 1 --rate 5 --videos 20"]],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[
         Table {
             title: "Request",
@@ -184,7 +287,7 @@ const SERVE: Subject = Subject {
     name: "serve",
     needs: &["nginx"],
     runs: &[["serve --rounds 3", "serve --rounds 1 --requests 64"]],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[Table {
         title: "Request",
         rows: &[
@@ -204,7 +307,7 @@ const EXCHANGE: Subject = Subject {
     name: "exchange",
     needs: &[],
     runs: &[["exchange --mib 256 --blob-kib 1024 --rounds 1", "exchange --mib 2 --blob-kib 1024 --rounds 1"]],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[Table {
         title: "Method",
         rows: &[("Plain TCP copy", "raw-tcp"), ("Node, TCP", "node-tcp"), ("Node, QUIC", "node-quic")],
@@ -222,7 +325,7 @@ const SYNC: Subject = Subject {
     name: "sync",
     needs: &[],
     runs: &[["sync", "sync --entries 2000"]],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[Table {
         title: "Entries",
         rows: &[("170,000", "0")],
@@ -238,7 +341,7 @@ const LISTS: Subject = Subject {
     name: "lists",
     needs: &[],
     runs: &[["lists --main", "lists --main --videos 300"]],
-    is_deterministic: false,
+    has_one_round: false,
     tables: &[Table {
         title: "Videos",
         rows: &[("200,000", "0.lists.all videos")],
@@ -254,7 +357,7 @@ const CLAIMS: Subject = Subject {
     name: "claims",
     needs: &[],
     runs: &[["claims", "claims --jobs 100"]],
-    is_deterministic: true,
+    has_one_round: true,
     tables: &[Table {
         title: "Case",
         rows: &[

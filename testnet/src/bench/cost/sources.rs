@@ -83,20 +83,10 @@ impl Source {
                 fs::rename(dir.join("bench-unfinished"), dir.join(file))?;
             }
         }
-        let track = |kind: &str, codec: &str, file: &str| {
-            format!(
-                r#"<AdaptationSet mimeType="{kind}/{container}"><Representation id="{kind}" codecs="{codec}" bandwidth="1000"><BaseURL>{file}</BaseURL></Representation></AdaptationSet>"#
-            )
-        };
-        let (tracks, description) = (
-            track("video", codec, &video) + &track("audio", audio_codec, &audio),
-            format!("bench-{name}-{minutes}.mpd"),
-        );
+        let description = format!("bench-{name}-{minutes}.mpd");
         fs::write(
             dir.join(&description),
-            format!(
-                r#"<MPD xmlns="urn:mpeg:dash:schema:mpd:2011" type="static" mediaPresentationDuration="PT{seconds}S"><Period>{tracks}</Period></MPD>"#
-            ),
+            mpd(container, seconds, [*codec, audio_codec], [video.as_str(), audio.as_str()]),
         )?;
         Ok((description, [dir.join(video), dir.join(audio)]))
     }
@@ -113,7 +103,20 @@ impl Source {
     }
 }
 
-pub(super) async fn ffmpeg(dir: &Path, inputs: &[&str], args: &str) -> Result<()> {
+/// A DASH description of a video file and an audio file beside it.
+pub(in crate::bench) fn mpd(container: &str, seconds: u64, codecs: [&str; 2], files: [&str; 2]) -> String {
+    let track = |kind: &str, codec: &str, file: &str| {
+        format!(
+            r#"<AdaptationSet mimeType="{kind}/{container}"><Representation id="{kind}" codecs="{codec}" bandwidth="1000"><BaseURL>{file}</BaseURL></Representation></AdaptationSet>"#
+        )
+    };
+    let tracks = track("video", codecs[0], files[0]) + &track("audio", codecs[1], files[1]);
+    format!(
+        r#"<MPD xmlns="urn:mpeg:dash:schema:mpd:2011" type="static" mediaPresentationDuration="PT{seconds}S"><Period>{tracks}</Period></MPD>"#
+    )
+}
+
+pub(in crate::bench) async fn ffmpeg(dir: &Path, inputs: &[&str], args: &str) -> Result<()> {
     let done = Command::new(tools().await?.ffmpeg)
         .current_dir(dir)
         .args(["-y", "-v", "error"])

@@ -1,6 +1,10 @@
-//! Two Syncthings that copy a folder over TCP, with discovery, relays and reporting off.
+//! Two Syncthings that copy a folder over TCP, from one home to another.
 
-use std::{fs, path::Path};
+use std::{
+    fs,
+    net::{Ipv4Addr, SocketAddr},
+    path::Path,
+};
 
 use anyhow::{Context, Result, anyhow};
 use horahora_system::disk;
@@ -8,6 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::{
+    bench::syncthing::{self, API_KEY, Config},
     cluster::deadline,
     homes::{
         Home,
@@ -16,14 +21,8 @@ use crate::{
     wait,
 };
 
-const OFF: [&str; 6] = [
-    "globalAnnounceEnabled",
-    "localAnnounceEnabled",
-    "relaysEnabled",
-    "natEnabled",
-    "crashReportingEnabled",
-    "startBrowser",
-];
+const PORT: u16 = 22_000;
+const API_PORT: u16 = 8_384;
 
 pub(super) struct Syncthing<'a> {
     _running: Vec<Daemon>,
@@ -36,16 +35,12 @@ impl<'a> Syncthing<'a> {
     pub(super) async fn start(homes: &'a [Home; 2], films: &Path) -> Result<Self> {
         let (dir, mut ids, mut running) = (TempDir::with_prefix("horahora-bench-")?, Vec::new(), Vec::new());
         let path = |name: &str, side: usize| dir.path().join(format!("{name}{side}"));
-        let command = |side: usize, args: &[&str]| {
-            let mut command = homes[side].command("syncthing");
-            command.args(args).arg("--no-default-folder").arg("--home").arg(path("home", side));
-            // Without its monitor, Syncthing is one process.
-            command.env("STMONITORED", "yes");
-            command
+        let command = |side: usize, action: &str| {
+            syncthing::command(homes[side].command("syncthing"), action, &path("home", side))
         };
         for side in 0..2 {
-            output(command(side, &["generate"])).await.context("the benchmark needs Syncthing")?;
-            ids.push(output(command(side, &["serve", "--device-id"])).await?.trim().to_owned());
+            output(command(side, "generate")).await.context("the benchmark needs Syncthing")?;
+            ids.push(syncthing::device_id(&path("home", side))?);
             fs::create_dir_all(path("files", side).join(".stfolder"))?;
         }
         for file in fs::read_dir(films)? {
@@ -53,8 +48,16 @@ impl<'a> Syncthing<'a> {
             fs::hard_link(file.path(), path("files", 0).join(file.file_name()))?;
         }
         for side in 0..2 {
-            fs::write(path("home", side).join("config.xml"), config(&ids, &homes[0], &path("files", side)))?;
-            running.push(Daemon::start(command(side, &["serve"]), &path("log", side))?);
+            let config = Config {
+                devices: &ids,
+                folder: &path("files", side),
+                sender: SocketAddr::from((homes[0].public_ip(), PORT)),
+                listen: SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT)),
+                api_port: API_PORT,
+                is_sender_paused: false,
+            };
+            config.write(&path("home", side))?;
+            running.push(Daemon::start(command(side, "serve"), &path("log", side))?);
             until(async || Ok(fs::read_to_string(path("log", 0))?.contains("Completed initial scan")))
                 .await?;
         }
@@ -65,14 +68,8 @@ impl<'a> Syncthing<'a> {
 
     pub(super) async fn received(&self) -> Result<u64> {
         let mut curl = self.receiver.command("curl");
-        curl.args([
-            "-q",
-            "--noproxy",
-            "*",
-            "--header",
-            "X-API-Key: bench",
-            "127.0.0.1:8384/rest/system/connections",
-        ]);
+        curl.args(["-q", "--noproxy", "*", "--header", &format!("X-API-Key: {API_KEY}")]);
+        curl.arg(format!("127.0.0.1:{API_PORT}/rest/system/connections"));
         let connections: Value = serde_json::from_str(&output(curl).await?)?;
         connections["total"]["inBytesTotal"].as_u64().context("Syncthing counts its bytes")
     }
@@ -89,20 +86,4 @@ async fn until(mut condition: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
     wait::until(deadline(), &mut condition)
         .await
         .map_err(|last| anyhow!("Syncthing did not finish: {last:?}"))
-}
-
-/// Compression is off because, unlike real videos, the samples are mostly padding.
-fn config(ids: &[String], sender: &Home, folder: &Path) -> String {
-    let (one, other, address, folder) = (&ids[0], &ids[1], sender.public_ip(), folder.display());
-    let off = OFF.map(|name| format!("<{name}>false</{name}>")).concat();
-    format!(
-        r#"<configuration version="36">
-<folder id="films" path="{folder}"><device id="{one}"/><device id="{other}"/></folder>
-<device id="{one}" compression="never"><address>tcp://{address}:22000</address></device>
-<device id="{other}" compression="never"/>
-<gui enabled="true"><address>127.0.0.1:8384</address><apikey>bench</apikey></gui>
-<options>{off}<listenAddress>tcp://0.0.0.0:22000</listenAddress><urAccepted>-1</urAccepted>
-<autoUpgradeIntervalH>0</autoUpgradeIntervalH><setLowPriority>false</setLowPriority></options>
-</configuration>"#
-    )
 }

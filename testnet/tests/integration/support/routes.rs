@@ -1,6 +1,6 @@
 //! All routes of the node, and the minimum role for each.
 
-use std::{fs, path::PathBuf};
+pub(crate) use horahora_testnet::routes::{all_routes, routes};
 
 /// The minimum role for each route. Reading needs no role on a node that admits visitors, unless it is listed here. Other routes that are
 /// not listed are for admins.
@@ -231,38 +231,4 @@ pub(crate) const RIGHTS: [(&str, &str); 220] = [
 pub(crate) fn minimum_role(route: &str) -> &'static str {
     let named = RIGHTS.iter().find(|(named, _)| *named == route).map(|(_, role)| *role);
     named.unwrap_or(if route.starts_with("GET ") { "nobody" } else { "admin" })
-}
-
-/// Method and path of every route in the router.
-pub(crate) fn routes() -> Vec<String> {
-    let crates = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../node/crates");
-    let read = |name: &str| fs::read_to_string(crates.join(name).join("src/routes.rs")).unwrap();
-    declared_in(&["pages", "api", "web-services"].map(read).concat())
-}
-
-/// The same with the routes for Jellyfin apps, and any other that is declared beside its handler.
-pub(crate) fn all_routes() -> Vec<String> {
-    let mut files = super::repository::tracked();
-    files.retain(|file| file.starts_with("node/") && file.ends_with(".rs"));
-    let sources =
-        files.iter().map(|file| super::repository::read(file)).filter(|text| text.contains("Routes"));
-    let mut all: Vec<_> = sources.flat_map(|text| declared_in(&text)).chain(routes()).collect();
-    all.sort();
-    all.dedup();
-    all
-}
-
-fn declared_in(source: &str) -> Vec<String> {
-    let text: String = source.split_whitespace().collect();
-    let mut all = Vec::new();
-    for (at, _) in text.match_indices("\"/") {
-        let path = text[at + 1..].split('"').next().unwrap();
-        for method in ["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS"] {
-            let calls = [format!("{}(", method.to_lowercase()), format!("Method::{method},")];
-            if calls.iter().any(|call| text[..at].ends_with(call)) {
-                all.push(format!("{method} {path}"));
-            }
-        }
-    }
-    all
 }
