@@ -10,11 +10,12 @@ use libp2p::{
     Multiaddr, PeerId, StreamProtocol, Swarm, SwarmBuilder, allow_block_list, autonat, connection_limits,
     dcutr, gossipsub, identify, identity, kad, mdns, noise, ping, relay, request_response,
     swarm::{ExternalAddrExpired, FromSwarm, NetworkBehaviour, behaviour::toggle::Toggle},
-    tcp, yamux,
+    yamux,
 };
 
 use super::{Introductions, codec::SyncCodec, reach::Outside, streams::Streams, swarm::Dht};
 
+mod buffered_tcp;
 mod friends_dht;
 mod listed;
 pub(super) mod providers;
@@ -23,7 +24,7 @@ use friends_dht::FriendsDht;
 use listed::Listed;
 use providers::Providers;
 
-/// Maximum number of incoming connections. Each costs about 100 kB.
+/// Maximum number of incoming connections. Each costs about 100 kB, and more once it has carried blobs.
 const INCOMING: u32 = 256;
 /// Maximum number of incoming connections during the handshake. It usually takes a moment, but a stranger may take 10
 /// s.
@@ -138,13 +139,14 @@ pub(super) fn build(
     outside: Outside,
     introductions: Introductions,
 ) -> Result<Swarm<Behaviour>> {
+    let tcp = buffered_tcp::transport(&keypair)?;
     Ok(SwarmBuilder::with_existing_identity(keypair)
         .with_tokio()
-        .with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default)?
         .with_quic_config(|mut config| {
             (config.keep_alive_interval, config.max_idle_timeout) = (QUIC_KEEP_ALIVE, QUIC_TIMEOUT_MS);
             config
         })
+        .with_other_transport(|_| tcp)?
         .with_dns()?
         .with_relay_client(noise::Config::new, yamux::Config::default)?
         .with_behaviour(|keypair, relayed| behaviour(keypair, relayed, with_mdns, outside, introductions))?
@@ -352,7 +354,7 @@ mod tests {
         let topic = gossipsub::IdentTopic::new("t");
         let mut swarm = SwarmBuilder::with_new_identity()
             .with_tokio()
-            .with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default)
+            .with_tcp(libp2p::tcp::Config::default(), noise::Config::new, yamux::Config::default)
             .unwrap()
             .with_behaviour(|keypair| gossip(keypair).unwrap())
             .unwrap()
