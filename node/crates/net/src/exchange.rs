@@ -348,12 +348,13 @@ pub(super) async fn body(
     let (mut hash, mut blob) = (blake3::Hasher::new(), Buffer::new(total));
     for piece in blob.chunks_mut(PIECE) {
         traffic.limits().wait_to_receive(piece.len()).await;
-        for part in piece.chunks_mut(MIN_PROGRESS) {
-            // The sender may wait for the acknowledgement of less than a part.
+        let mut done = 0;
+        while done < piece.len() {
+            let goal = piece.len().min(done + MIN_PROGRESS);
+            // Each read takes all that has arrived. The sender may wait for the acknowledgement of less than the goal.
             let read = async {
-                let mut done = 0;
-                while done < part.len() {
-                    let count = stream.read(&mut part[done..]).await.ok().filter(|count| *count > 0)?;
+                while done < goal {
+                    let count = stream.read(&mut piece[done..]).await.ok().filter(|count| *count > 0)?;
                     on_read(count);
                     done += count;
                 }
