@@ -15,7 +15,7 @@ use horahora_ledger::{
     budgets::{Space, room_for_reading},
     catalogue::{Catalogue, ManifestCache},
 };
-use horahora_protocol::{Cid, NodeId, manifest::Blob, message::Held};
+use horahora_protocol::{Cid, NodeId, group::GroupId, manifest::Blob, message::Held};
 use horahora_storage::blobs::{BlobError, Blobs, packs::take_drafted, take_shared};
 use horahora_system::{boxed, clock, disk::StorageQuota, opaque::Opaque, tasks::Tasks};
 use parking_lot::Mutex;
@@ -74,6 +74,8 @@ const MAX_VOLUNTEERS: usize = 8;
 pub const MAX_REVISIONS: usize = 128;
 /// Assumed size of a blob if it is unknown.
 const DEFAULT_SIZE: u64 = 1 << 20;
+/// The copy of a smaller video trusts the reports. Asking each member would cost more than a partial holder could contribute.
+const SMALL_VIDEO_BYTES: u64 = 32 << 20;
 
 /// Origin of a blob, which determines the nodes to ask.
 #[derive(Debug, Clone, Copy, Default)]
@@ -397,6 +399,37 @@ impl Fetch {
         self.0.holders.get(manifest, || self.nodes_to_ask(&manifest)).await.holders
     }
 
+    /// Prepares a copy. Asks for the holders of a manifest, unless it is small and the reports name a sender.
+    #[boxed]
+    pub async fn find_senders(&self, manifest: Cid, bytes: u64) {
+        if bytes >= SMALL_VIDEO_BYTES || self.reporters(&manifest).is_empty() {
+            self.holders(manifest).await;
+        }
+    }
+
+    /// Connected members that report a complete copy of a manifest's capture, and are not spared.
+    fn reporters(&self, manifest: &Cid) -> Vec<NodeId> {
+        let catalogue = &self.0.catalogue;
+        let Ok(Some(made)) = catalogue.captures.manifest(manifest) else { return Vec::new() };
+        let mut peers = self.0.net.compatible_peers();
+        peers.retain(|node| !self.pace(node).is_spared(false, clock::now()));
+        let counts =
+            |group: &GroupId, node: &NodeId| peers.contains(node) && catalogue.groups().counts(group, node);
+        catalogue.copies().holders(&made.capture, counts)
+    }
+
+    /// The nodes that are known to have at least a part of a manifest. Renews that knowledge if it is worth a question.
+    fn known_holders(&self, manifest: Cid, is_watched: bool) -> Vec<NodeId> {
+        let mut nodes = if is_watched { Vec::new() } else { self.reporters(&manifest) };
+        let is_large =
+            || self.0.catalogue.holdings.get(&manifest).is_ok_and(|row| row.of_bytes >= SMALL_VIDEO_BYTES);
+        if nodes.is_empty() || is_large() {
+            self.prefetch_holders(manifest);
+        }
+        nodes.extend(self.0.holders.latest(&manifest).into_iter().map(|(node, _)| node));
+        nodes
+    }
+
     /// The same as [`Fetch::holders`], but with the answers that arrive before a page would feel slow.
     #[boxed]
     pub async fn holders_for_page(&self, manifest: Cid) -> Answers {
@@ -536,7 +569,7 @@ impl Fetch {
         let size = bytes.unwrap_or(DEFAULT_SIZE);
         let mut contacted = BTreeSet::new();
         let outside = source.manifest.map_or_else(Vec::new, |manifest| self.0.outside.of(&manifest));
-        let mut candidates = self.candidates(&source, size, urgent);
+        let mut candidates = self.candidates(&cid, &source, size, urgent);
         // Only these nodes are known to have the blobs of a lost version.
         candidates.sort_by_key(|node| outside.iter().any(|(holder, _)| holder == node));
         let mut under_way = FuturesUnordered::new();
@@ -601,13 +634,11 @@ impl Fetch {
 
     /// Connected nodes, the best last. Those that have a part of the manifest or made it are preferred, then those that
     /// would finish first.
-    fn candidates(&self, source: &Source, size: u64, urgent: bool) -> Vec<NodeId> {
-        if let Some(manifest) = source.manifest {
-            self.prefetch_holders(manifest);
-        }
-        let holders = source.manifest.map_or_else(Vec::new, |manifest| self.0.holders.latest(&manifest));
-        let holds =
-            |node: &NodeId| source.maker == Some(*node) || holders.iter().any(|(holder, _)| holder == node);
+    fn candidates(&self, cid: &Cid, source: &Source, size: u64, urgent: bool) -> Vec<NodeId> {
+        // Copies also fetch their manifests urgently.
+        let known = |manifest: Cid| self.known_holders(manifest, urgent && manifest != *cid);
+        let holders = source.manifest.map_or_else(Vec::new, known);
+        let holds = |node: &NodeId| source.maker == Some(*node) || holders.contains(node);
         let (now, mut nodes) = (clock::now(), familiar_peers(&self.0.net, self.0.catalogue.groups()));
         let stranger = source.maker.filter(|maker| !nodes.contains(maker) && self.is_connected(maker));
         nodes.extend(stranger);
