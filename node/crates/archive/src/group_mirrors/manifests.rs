@@ -1,7 +1,11 @@
 //! Keeps both manifests of a mirrored video on each node that stores it. The source needs its own to verify what it gets back.
 //! The mirror counts a copy only under the manifest of the copied capture, which the source cannot send after a loss.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use anyhow::Result;
 use horahora_ledger::{
@@ -26,8 +30,34 @@ const MAX_PAUSE_MS: u64 = 6 * 3_600_000;
 /// The mirrored captures that lack a manifest.
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
-    due: Mutex<BTreeMap<Cid, Due>>,
+    due: Mutex<Schedule>,
     news: Notify,
+}
+
+#[derive(Debug, Default)]
+struct Schedule {
+    captures: BTreeMap<Cid, Due>,
+    /// The same captures by the time of their next attempt.
+    turns: BTreeSet<(Timestamp, Cid)>,
+}
+
+impl Schedule {
+    fn insert(&mut self, capture: Cid, due: Due) {
+        self.remove(&capture);
+        self.turns.insert((due.not_before, capture));
+        self.captures.insert(capture, due);
+    }
+
+    fn remove(&mut self, capture: &Cid) {
+        if let Some(due) = self.captures.remove(capture) {
+            self.turns.remove(&(due.not_before, *capture));
+        }
+    }
+
+    fn first(&self) -> Option<(Cid, Due)> {
+        let (_, capture) = self.turns.first()?;
+        Some((*capture, *self.captures.get(capture)?))
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -73,8 +103,8 @@ pub(super) fn find_due(parts: &Parts, scope: &Scope, writable: &[GroupId]) -> Re
         };
         let mut due = parts.manifests.due.lock();
         match lack {
-            None => _ = due.remove(&capture),
-            Some(lack) if due.get(&capture).is_some_and(|known| known.lack == lack) => {}
+            None => due.remove(&capture),
+            Some(lack) if due.captures.get(&capture).is_some_and(|known| known.lack == lack) => {}
             Some(lack) => {
                 due.insert(capture, Due { terms, lack, not_before: Timestamp::default(), attempts: 0 });
                 parts.manifests.news.notify_one();
@@ -87,34 +117,34 @@ pub(super) fn find_due(parts: &Parts, scope: &Scope, writable: &[GroupId]) -> Re
 pub(super) async fn keep_completing(parts: Arc<Parts>) {
     let Backlog { due, news } = &parts.manifests;
     loop {
-        let now = clock::steady();
-        let ready: Vec<_> =
-            due.lock().iter().filter(|(_, one)| one.not_before <= now).map(|(id, one)| (*id, *one)).collect();
-        for (capture, one) in ready {
-            let result = match one.lack {
-                Lack::SourceManifest(own) => {
-                    Box::pin(keep_source_manifest(&parts.deps, own, &one.terms)).await
-                }
-                Lack::OwnManifest => Box::pin(count_again(&parts, capture, &one.terms)).await,
-            };
-            let is_done = result.unwrap_or_else(|error| {
-                tracing::warn!(%capture, "could not store the manifests of a mirrored video: {error}");
-                false
-            });
-            let mut due = due.lock();
-            let Some(entry) = due.get_mut(&capture).filter(|entry| entry.lack == one.lack) else { continue };
-            let pause_ms = clock::growing_pause_ms(FIRST_PAUSE_MS, MAX_PAUSE_MS, entry.attempts);
-            (entry.not_before, entry.attempts) = (clock::steady().plus_ms(pause_ms), entry.attempts + 1);
-            if is_done || matches!(parts.deps.catalogue.captures.row(&capture), Ok(None)) {
-                due.remove(&capture);
-            }
+        let first = due.lock().first();
+        let Some((capture, one)) = first else {
+            news.notified().await;
+            continue;
+        };
+        let wait_ms = one.not_before.ms_since(clock::steady());
+        if wait_ms > 0 {
+            _ = timeout(Duration::from_millis(wait_ms), news.notified()).await;
+            continue;
         }
-        let next = due.lock().values().map(|one| one.not_before).min();
-        match next {
-            Some(next) => {
-                _ = timeout(Duration::from_millis(next.ms_since(clock::steady())), news.notified()).await
-            }
-            None => news.notified().await,
+        let result = match one.lack {
+            Lack::SourceManifest(own) => Box::pin(keep_source_manifest(&parts.deps, own, &one.terms)).await,
+            Lack::OwnManifest => Box::pin(count_again(&parts, capture, &one.terms)).await,
+        };
+        let is_done = result.unwrap_or_else(|error| {
+            tracing::warn!(%capture, "could not store the manifests of a mirrored video: {error}");
+            false
+        });
+        let mut due = due.lock();
+        let Some(entry) = due.captures.get(&capture).copied().filter(|entry| entry.lack == one.lack) else {
+            continue;
+        };
+        if is_done || matches!(parts.deps.catalogue.captures.row(&capture), Ok(None)) {
+            due.remove(&capture);
+        } else {
+            let pause_ms = clock::growing_pause_ms(FIRST_PAUSE_MS, MAX_PAUSE_MS, entry.attempts);
+            let not_before = clock::steady().plus_ms(pause_ms);
+            due.insert(capture, Due { not_before, attempts: entry.attempts + 1, ..entry });
         }
     }
 }
