@@ -28,7 +28,7 @@ mod last_copies;
 
 use contact::Contact;
 
-/// Interval between two rounds without a change.
+/// Shortest interval between two rounds without a change.
 const ROUND: Duration = Duration::from_secs(1_800);
 const MIN_PAUSE_MS: u64 = 2_000;
 /// Pause between two rounds for each video of the group, while fetching and otherwise. A round reads all videos and
@@ -167,20 +167,22 @@ impl Volunteer {
         loop {
             let groups: Vec<_> = offers.borrow_and_update().keys().copied().collect();
             let mut pause_ms = MIN_PAUSE_MS;
-            let mut next_round = ROUND;
+            let mut next_rounds = Vec::new();
             for view in groups.iter().filter_map(|group| catalogue.groups().get(group)) {
                 match self.round(&view).await {
                     Ok((needed_ms, next)) => {
                         pause_ms = pause_ms.max(needed_ms);
-                        next_round = next_round.min(next);
+                        next_rounds.push(next);
                     }
                     Err(error) => {
+                        next_rounds.push(ROUND);
                         tracing::error!(
                             "could not end the offer of a volunteer that has become a member: {error}"
                         )
                     }
                 }
             }
+            let next_round = next_rounds.into_iter().min().unwrap_or(ROUND);
             let has_changed = async {
                 sleep(Duration::from_millis(pause_ms)).await;
                 tokio::select! {
@@ -227,6 +229,6 @@ impl Volunteer {
         }
         let is_busy = outcome.status.activity == Activity::Fetching;
         let per_video_ms = if is_busy { BUSY_PAUSE_MS } else { IDLE_PAUSE_MS };
-        Ok((outcome.videos as u64 * per_video_ms, contact.next_round()))
+        Ok((outcome.videos as u64 * per_video_ms, contact.next_round(outcome.videos)))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use horahora_ledger::groups::View;
+use horahora_ledger::{changed_videos::slow_pause_ms, groups::View};
 use horahora_net::volunteers;
 use horahora_protocol::{
     NodeId, Timestamp,
@@ -78,9 +78,10 @@ impl Contact {
         }
     }
 
-    /// The time after which a round is needed even without a change.
-    pub(super) fn next_round(&self) -> Duration {
-        self.retry_delays.values().min().copied().unwrap_or(ROUND)
+    /// The time after which a round is needed even without a change. It grows with the group, because a round reads all videos.
+    pub(super) fn next_round(&self, videos: usize) -> Duration {
+        let regular = ROUND.max(Duration::from_millis(slow_pause_ms(videos).min(REPEAT_INTERVAL_MS)));
+        self.retry_delays.values().min().copied().filter(|delay| *delay < ROUND).unwrap_or(regular)
     }
 }
 
@@ -88,4 +89,22 @@ impl Contact {
 fn connected_members(deps: &Deps, view: &View) -> BTreeMap<NodeId, Timestamp> {
     let peers = deps.net.peers().into_iter();
     peers.filter(|(node, _)| view.group.counts(node)).map(|(node, peer)| (node, peer.since)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_group_is_read_rarely_while_nothing_changes() {
+        let mut contact = Contact::default();
+        let minutes = |contact: &Contact| {
+            [0, 200_000, 1_000_000].map(|videos| contact.next_round(videos).as_secs() / 60)
+        };
+        assert_eq!(minutes(&contact), [30, 333, 360]);
+        for (delay, expected) in [(ROUND / 2, [15; 3]), (ROUND, [30, 333, 360])] {
+            contact.retry_delays.insert(NodeId::from_public_key([1; 32]), delay);
+            assert_eq!(minutes(&contact), expected);
+        }
+    }
 }
