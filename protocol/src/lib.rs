@@ -35,6 +35,7 @@ pub mod last_seen;
 pub mod limits;
 pub mod loss;
 pub mod manifest;
+pub mod maps;
 pub mod message;
 pub mod missing;
 pub mod moderation;

@@ -211,6 +211,31 @@ impl Library {
         self.apply(&builder, manifest, (current, Offer::None), originals, Some(draft)).await
     }
 
+    /// Whether a capture has no pack yet, and its file could be written as it arrives.
+    #[boxed]
+    pub async fn takes_mapped(&self, manifest: &Manifest) -> Result<bool, Failure> {
+        Ok(has_plausible_originals(manifest)
+            && !self.deps.blobs.packs().index().has_file(&PackId::of(manifest))
+            && partial::are_possible(&self.deps.blobs)
+            && self.has_files().await?)
+    }
+
+    /// Makes a received file that of its capture, and syncs it with all blobs that were fetched before.
+    #[boxed]
+    pub async fn add_mapped(
+        &self,
+        manifest: &Manifest,
+        file: partial::MappedFile,
+        journal: &Journal,
+    ) -> Result<(), Failure> {
+        let builder = self.builder.lock().await;
+        if !self.takes_mapped(manifest).await? {
+            return Err(Failure::new(Code::Transient, "The video was stored in another way meanwhile."));
+        }
+        builder.take(manifest, file, journal).await?;
+        self.remove_partial(manifest, true).await
+    }
+
     /// Gives a capture whose files are in place a file of the node's own, unless those files are damaged.
     async fn copy_in(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
         let builder = self.builder.lock().await;

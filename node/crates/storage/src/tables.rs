@@ -59,6 +59,8 @@ pub const REQUESTS: Table<RequestRow> = Table::named("requests");
 /// Keys in [`REQUESTS`] by canonical source URL and by request id. Under `early/ ‖ request ‖ entry`: the key in
 /// [`ENTRIES`] of a listing that arrived before its request.
 pub const REQUEST_KEYS: Table<Block> = Table::named("request_urls");
+/// The captures whose renditions and merged files need no check for the faults of earlier releases, under their ids.
+pub const CHECKED_CAPTURES: Table<bool> = Table::named("checked_captures");
 /// Jobs under their key.
 pub const JOBS: Table<JobRow> = Table::named("jobs");
 /// Unfinished jobs, under `lane ‖ created ‖ key`. The database maintains this index.

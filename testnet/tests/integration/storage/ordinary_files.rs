@@ -9,7 +9,10 @@ use horahora_testnet::{
 };
 use tokio::process::Command;
 
-use crate::support::home_nodes::{Clip, join, start};
+use crate::support::{
+    altered_tools::AlteredTools,
+    home_nodes::{Clip, join, start},
+};
 
 fn library(node: &Node) -> Vec<PathBuf> {
     let dir = node.data().join("blobs/videos");
@@ -26,7 +29,10 @@ fn video_file(node: &Node) -> PathBuf {
 #[tokio::test]
 async fn separate_streams_become_one_file_on_the_owner_and_its_mirror() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let (owner, mut friend) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
+    let owner = Node::at(&fixture).await.unwrap();
+    // The copy must need no ffmpeg, so it fails on arriving files.
+    let failing = AlteredTools::changing("case \"$a\" in */.incomplete/*) exit 1 ;; esac").await;
+    let mut friend = Node::at_with(&fixture, &failing.options()).await.unwrap();
     let args = "-v error -f lavfi -i testsrc2=s=320x180:d=6,noise=alls=60:allf=t -f lavfi -i anoisesrc=d=6 \
         -map 0 -preset ultrafast -g 50 -crf 15 sm1.f137.mp4 -map 1 sm1.f140.m4a";
     assert!(
@@ -62,6 +68,9 @@ async fn separate_streams_become_one_file_on_the_owner_and_its_mirror() {
         );
         node.cli_json(&["doctor", "--verify"]).await.unwrap();
     }
+
+    assert!(!friend.log().contains("could not use the maps"));
+    assert!(fs::read(video_file(&friend)).unwrap() == fs::read(video_file(&owner)).unwrap());
 
     // No blob needs the first bytes, but players do.
     let (file, intact) = (video_file(&friend), fs::read(video_file(&friend)).unwrap());

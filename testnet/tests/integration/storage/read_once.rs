@@ -71,7 +71,7 @@ async fn a_video_is_written_once_also_if_its_copy_is_interrupted_and_a_take_back
     until_idle(&friend).await.unwrap();
     let resumed = received(&friend).await;
     assert!(resumed < size * 9 / 10, "{resumed} of {size}");
-    assert!(written(&friend) < size * 23 / 10, "{} of {size}", written(&friend));
+    assert!(written(&friend) < size * 15 / 10, "no ffmpeg cuts it: {} of {size}", written(&friend));
     let videos = friend.data().join("blobs/videos");
     let films: Vec<_> =
         files_in(&videos).into_iter().filter(|path| path.extension().unwrap() == "mp4").collect();
@@ -79,7 +79,7 @@ async fn a_video_is_written_once_also_if_its_copy_is_interrupted_and_a_take_back
     assert!(fs::read(&films[0]).unwrap() == fs::read(folder.join("film.mp4")).unwrap());
     assert_eq!(friend.cli_json(&["doctor", "--verify"]).await.unwrap()["strays"], 0);
 
-    // A repair cuts the segments too.
+    // A repair cuts the segments itself.
     fs::remove_file(&films[0]).unwrap();
     friend.cli(&["doctor", "--repair"]).await.unwrap();
     friend.until("the file is back", async || Ok(films[0].exists())).await.unwrap();
@@ -180,7 +180,10 @@ async fn one_process_cuts_the_same_segments_as_two_and_other_segments_are_fetche
     assert_eq!(blobs(&together), blobs(&clip));
 
     let different = AlteredTools::changing("[ \"$a\" = -min_frag_duration ] && a=-frag_duration").await;
-    let friend = Node::at_with(&fixture, &different.options()).await.unwrap();
+    // A node with a shared folder takes no maps.
+    let empty = tempfile::tempdir().unwrap();
+    let options = [&different.options()[..], &["--shared-blobs", empty.path().to_str().unwrap()]].concat();
+    let friend = Node::at_with(&fixture, &options).await.unwrap();
     join(&friend, &owner).await;
     clip.until(&friend, "held", "whole").await;
     until_idle(&friend).await.unwrap();

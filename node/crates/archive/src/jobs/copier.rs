@@ -1,5 +1,5 @@
 //! Copies a published capture from other nodes. Its bytes travel once and are written once: the chunks go straight into their
-//! file, and the copied segments are cut from that file.
+//! file, and the copied segments are found in that file by the maps of a holder, or else cut from it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,7 +25,13 @@ use horahora_storage::{
     tables::{Code, Failure},
 };
 
-use super::{Deps, disk_space::check_space, fetch_blobs::BlobFetcher, repackage, work_folder::WorkFolders};
+use super::{
+    Deps,
+    disk_space::check_space,
+    fetch_blobs::BlobFetcher,
+    repackage,
+    work_folder::{CopyFolder, WorkFolders},
+};
 use crate::gc::GarbageCollector;
 
 mod concealed;
@@ -90,6 +96,9 @@ impl Copier {
         if is_concealed(&self.deps.catalogue, &cid, manifest)? {
             Box::pin(self.concealed.receive(transfer, &wanted)).await?;
         }
+        if Box::pin(self.copy_by_maps(transfer, &wanted)).await? {
+            return Ok(());
+        }
         let makeable = repackage::makeable(&self.deps, &cid, manifest);
         let mut available = manifest.blobs();
         if self.deps.fetch.is_only_encrypted(&cid) {
@@ -101,16 +110,14 @@ impl Copier {
             available.iter().copied().partition(|blob| makeable.contains(&blob.cid));
         let files = if wanted()? { self.partial_files(transfer).await? } else { None };
         self.fetcher.fetch_into(files.as_ref(), job, source, first, &wanted).await?;
-        drop(files);
+        if let Some(files) = files
+            && wanted()?
+        {
+            files.save().await?;
+        }
         if !makeable.is_empty() {
             let _turn = self.cutting.lock().await;
-            // From here on a deletion is refused, because it would miss the segments that are still to come.
-            let revisions = self.garbage.lock_revisions().await;
-            if !wanted()? {
-                return Ok(());
-            }
-            let (mut folder, journal) = self.folders.open_for_copy(&cid)?;
-            drop(revisions);
+            let Some((mut folder, journal)) = self.open_folder(&cid, &wanted).await? else { return Ok(()) };
             let header = || self.deps.blobs.packs().index().header(&PackId::of(manifest));
             let was_packed = header().is_some();
             let made = self.cut(transfer, makeable, &folder.dir, &journal).await;
@@ -151,6 +158,62 @@ impl Copier {
         self.copy(Transfer { cid, manifest, source, is_new: false, job: "" }, wanted).await
     }
 
+    /// Gives a capture its first file without ffmpeg. Returns false if no holder has usable maps. The chunks that have arrived
+    /// until then stay stored.
+    async fn copy_by_maps(
+        &self,
+        transfer: Transfer<'_>,
+        wanted: impl Fn() -> Result<bool, Failure>,
+    ) -> Result<bool, Failure> {
+        let Transfer { cid, manifest, source, job, .. } = transfer;
+        let (blobs, mut fetched) = (&self.deps.blobs, manifest.blobs());
+        if !self.gets_pack(transfer)
+            || fetched.iter().all(|blob| blobs.has(&blob.cid))
+            || !self.library.takes_mapped(manifest).await?
+            || !wanted()?
+        {
+            return Ok(false);
+        }
+        let Some(hint) = self.fetcher.hint(job, source, manifest).await else { return Ok(false) };
+        let mapped: BTreeSet<Cid> = hint.segments().collect();
+        fetched.retain(|blob| !mapped.contains(&blob.cid));
+        // Segments that the holder has not mapped would travel beside the originals.
+        let is_missing = |blob: &Blob| !mapped.contains(&blob.cid) && !blobs.has(&blob.cid);
+        if !repackage::makeable_if(&self.deps, &cid, manifest, is_missing).is_empty() {
+            return Ok(false);
+        }
+        let Some(files) = PartialFiles::open(blobs, manifest, Some(&hint)).await? else { return Ok(false) };
+        self.fetcher.fetch_into(Some(&files), job, source, fetched, &wanted).await?;
+        let _turn = self.cutting.lock().await;
+        let Some((mut folder, journal)) = self.open_folder(&cid, &wanted).await? else { return Ok(true) };
+        let stored = match files.verify(hint).await {
+            Ok(Some(file)) => self.library.add_mapped(manifest, file, &journal).await,
+            Ok(None) => Err(Failure::new(Code::Damaged, "The maps do not fit the file.")),
+            Err(error) => Err(error.into()),
+        };
+        drop(journal);
+        // Its author can take a video back at any time.
+        folder.has_garbage = !wanted()?;
+        let Some(failure) = stored.err().filter(|_| !folder.has_garbage) else { return Ok(true) };
+        files.save().await?;
+        if failure.code == Code::DiskFull {
+            return Err(failure);
+        }
+        tracing::info!(video = %manifest.video, "could not use the maps of another node, so the segments are cut: {failure}");
+        Ok(false)
+    }
+
+    /// `None` if the video is not wanted. While the folder is open a deletion is refused, because it would miss the segments that
+    /// are still to come.
+    async fn open_folder(
+        &self,
+        cid: &Cid,
+        wanted: impl Fn() -> Result<bool, Failure>,
+    ) -> Result<Option<(CopyFolder<'_>, Journal)>, Failure> {
+        let _revisions = self.garbage.lock_revisions().await;
+        wanted()?.then(|| self.folders.open_for_copy(cid)).transpose()
+    }
+
     fn lock_of(&self, capture: Cid) -> Arc<tokio::sync::Mutex<()>> {
         let mut locks = self.copying.lock();
         locks.retain(|_, lock| Arc::strong_count(lock) > 1);
@@ -176,7 +239,7 @@ impl Copier {
         {
             return Ok(None);
         }
-        Ok(PartialFiles::open(&self.deps.blobs, manifest).await?)
+        Ok(PartialFiles::open(&self.deps.blobs, manifest, None).await?)
     }
 
     fn gets_pack(&self, transfer: Transfer<'_>) -> bool {

@@ -8,9 +8,9 @@ use std::sync::{
 use futures::{StreamExt, stream};
 use horahora_ledger::events::Step;
 use horahora_net::fetch::{FetchError, Source};
-use horahora_protocol::manifest::Blob;
+use horahora_protocol::manifest::{Blob, Manifest};
 use horahora_storage::{
-    blobs::packs::partial::PartialFiles,
+    blobs::packs::{Hint, partial::PartialFiles},
     tables::{Code, Failure},
 };
 
@@ -44,8 +44,17 @@ impl BlobFetcher {
         Ok(self.deps.blobs.sync().await?)
     }
 
-    /// The same, but the chunks of `files` are written into them, also those that are on this node. The caller syncs the other
-    /// blobs. The job `text` gets the progress, unless it is empty.
+    /// Fetches the maps of a holder, outside quiet hours.
+    pub(super) async fn hint(&self, text: &str, source: Source, manifest: &Manifest) -> Option<Hint> {
+        if let Some(period) = self.deps.quiet_hours.now().filter(|_| !text.is_empty()) {
+            self.deps.events.progress(text, 0.0, Step::Paused { message: period.to_string() });
+        }
+        self.deps.quiet_hours.over().await;
+        self.deps.fetch.hint(manifest, source).await
+    }
+
+    /// Like [`BlobFetcher::fetch_all`], but the chunks of `files` are written into them, also those that are on this node. After
+    /// a success, the caller syncs the files and the other blobs. The job `text` gets the progress, unless it is empty.
     #[tracing::instrument(name = "bring", skip_all)]
     pub(super) async fn fetch_into(
         &self,
@@ -106,7 +115,14 @@ impl BlobFetcher {
             report(Step::Fetch { bytes, total });
             Ok::<_, Failure>(())
         };
-        let mut fetching = stream::iter(blobs).map(one).buffer_unordered(AT_ONCE);
+        let mut fetching = match files.zip(files.and_then(PartialFiles::order)) {
+            // A slow chunk must stop those after it, or they would fill the memory.
+            Some((files, mut ordered)) => {
+                ordered.extend(blobs.into_iter().filter(|blob| !files.lacks(&blob.cid)));
+                stream::iter(ordered).map(one).buffered(AT_ONCE).left_stream()
+            }
+            None => stream::iter(blobs).map(one).buffer_unordered(AT_ONCE).right_stream(),
+        };
         let mut result = Ok(());
         // An encrypted copy is the last one, so a damaged chunk must not cost those after it.
         let is_last_copy = source.manifest.is_some_and(|cid| self.deps.fetch.is_only_encrypted(&cid));
@@ -125,10 +141,10 @@ impl BlobFetcher {
         }
         drop(fetching);
         // The next attempt continues with these chunks.
-        if let Some(files) = files
+        if let Some(files) = files.filter(|_| result.is_err())
             && wanted()?
         {
-            result = result.and(files.save().await.map_err(Failure::from));
+            _ = files.save().await;
         }
         result
     }

@@ -110,10 +110,46 @@ impl Builder {
         }
         let mut header = Header { id, video: manifest.video.clone(), media, renditions: BTreeSet::new() };
         let writer = self.add_renditions(mapper, manifest, draft, &mut header).await?;
-        // Media centres look for the other files when the video appears.
+        self.store(manifest, NewPack { header, writer, files }, dir, journal).await
+    }
+
+    /// Writes the first pack of a capture from a file whose blobs are mapped already. This reads no media.
+    pub(super) async fn take(
+        &self,
+        manifest: &Manifest,
+        file: partial::MappedFile,
+        journal: &Journal,
+    ) -> Result<(), Failure> {
+        let partial::MappedFile { path, merged_hash, writer } = file;
+        let scratch = self.deps.blobs.scratch().map_err(Failure::local)?;
+        let (dir, own) = (scratch.path(), scratch.path().join("media"));
+        self.link_or_copy(manifest, &path, &own, true).await?;
+        let files = vec![(own, planned_media(manifest)?.ending)];
+        let media = self.own_media(manifest, &files, merged_hash, dir).await?;
+        // The other renditions are searched in the file later.
+        let renditions = manifest
+            .renditions
+            .iter()
+            .filter(|one| one.segments.iter().all(|segment| writer.has(&segment.cid)))
+            .filter_map(|one| one.segments.last().map(|last| last.cid))
+            .collect();
+        let header = Header { id: PackId::of(manifest), video: manifest.video.clone(), media, renditions };
+        self.store(manifest, NewPack { header, writer, files }, dir, Some(journal)).await
+    }
+
+    /// Stores a new pack with the side files, which are written in `dir`.
+    async fn store(
+        &self,
+        manifest: &Manifest,
+        mut new: NewPack,
+        dir: &Path,
+        journal: Option<&Journal>,
+    ) -> Result<(), Failure> {
+        let blobs = &self.deps.blobs;
         let mark = self.deps.facts.mark(&manifest.video, &manifest.capture)?;
-        let files = [sidecars::write(blobs, manifest, mark, &mut header, dir).await?, files].concat();
-        Ok(blobs.packs().change().await.store(NewPack { header, writer, files }, journal).await?)
+        // Media centres look for the other files when the video appears.
+        new.files = [sidecars::write(blobs, manifest, mark, &mut new.header, dir).await?, new.files].concat();
+        Ok(blobs.packs().change().await.store(new, journal).await?)
     }
 
     /// Adds the renditions, details and texts of a later revision to an intact pack.
@@ -198,8 +234,7 @@ impl Builder {
         may_link: bool,
         dir: &Path,
     ) -> Result<(Media, NewFiles), Failure> {
-        let Planned { ending, content } =
-            Copy::stored(manifest).plan().pop().ok_or_else(|| Failure::local("the video has no file"))?;
+        let Planned { ending, content } = planned_media(manifest)?;
         let (mut new, mut suffixes, mut merged_hash) = (Vec::new(), vec![ending.clone()], None);
         if let Content::Media(parts) = content {
             self.check_space(manifest)?;
@@ -221,20 +256,44 @@ impl Builder {
         }
         for (path, suffix) in paths.iter().zip(suffixes) {
             let mut own = dir.join(format!("media-{}", new.len()));
-            // Some file systems have no hard links.
             if may_link && dir.parent().is_some_and(|temporary| path.starts_with(temporary)) {
                 own.clone_from(path);
-            } else if !may_link || fs::hard_link(path, &own).is_err() {
-                self.check_space(manifest)?;
-                files::copy(path, &own).await?;
+            } else {
+                self.link_or_copy(manifest, path, &own, may_link).await?;
             }
             new.push((own, suffix));
         }
-        let kept = KeptPath::apply(&self.deps, manifest, &new);
-        self.link_shared(PackId::of(manifest), &new).await?;
+        Ok((self.own_media(manifest, &new, merged_hash, dir).await?, new))
+    }
+
+    async fn link_or_copy(
+        &self,
+        manifest: &Manifest,
+        from: &Path,
+        to: &Path,
+        may_link: bool,
+    ) -> Result<(), Failure> {
+        // Some file systems have no hard links.
+        if !may_link || fs::hard_link(from, to).is_err() {
+            self.check_space(manifest)?;
+            files::copy(from, to).await?;
+        }
+        Ok(())
+    }
+
+    /// Chooses the name of new media files.
+    async fn own_media(
+        &self,
+        manifest: &Manifest,
+        new: &NewFiles,
+        merged_hash: Option<String>,
+        dir: &Path,
+    ) -> Result<Media, Failure> {
+        let kept = KeptPath::apply(&self.deps, manifest, new);
+        self.link_shared(PackId::of(manifest), new).await?;
         let sizes = with_sizes(new.iter().map(|(path, _)| path.clone()).collect())?;
         let files = new.iter().zip(sizes).map(|((_, suffix), (_, bytes))| (suffix.clone(), bytes)).collect();
-        Ok((Media::Own(OwnFiles { files, merged_hash, ..self.name(manifest, &kept, &new, dir).await }), new))
+        Ok(Media::Own(OwnFiles { files, merged_hash, ..self.name(manifest, &kept, new, dir).await }))
     }
 
     /// Replaces new files by hard links to equal ones in the folders of `shared_blobs`.
@@ -308,6 +367,10 @@ pub(super) fn in_place(paths: &[PathBuf], imported: &Path) -> std::io::Result<Me
         folder: ImportFolder::of(paths.first().map_or(imported, PathBuf::as_path), imported)?,
         files,
     })
+}
+
+fn planned_media(manifest: &Manifest) -> Result<Planned<'_>, Failure> {
+    Copy::stored(manifest).plan().pop().ok_or_else(|| Failure::local("the video has no file"))
 }
 
 /// The copied renditions that were not searched in the media yet, and that are complete or drafted. The complete ones come with

@@ -11,8 +11,11 @@ use std::{
 use horahora_files::library::Library;
 use horahora_protocol::{Cid, VideoId, step_limit::StepLimit};
 use horahora_storage::{
-    db::{Store, StoreError, Table, if_readable},
-    tables::{CAPTURES, CaptureRow, Code, ENCODE, Failure, JobKey, Lane, OPEN_JOBS, PACKAGE, REPAIR, State},
+    db::{Store, StoreError, if_readable},
+    tables::{
+        CAPTURES, CHECKED_CAPTURES, CaptureRow, Code, ENCODE, Failure, JobKey, Lane, OPEN_JOBS, PACKAGE,
+        REPAIR, State,
+    },
 };
 use horahora_system::{clock, tasks::Tasks};
 use parking_lot::Mutex;
@@ -27,8 +30,6 @@ use crate::jobs::{
     work_folder::WorkFolders,
 };
 
-/// The captures that need no check, under their ids.
-const CHECKED: Table<bool> = Table::named("checked_captures");
 /// Captures per database read.
 const PAGE: StepLimit = StepLimit::new("inspected captures", 500, 1..=4);
 /// The pause after a check is as long as the check, so that viewers and jobs get the disk, but at most this.
@@ -50,11 +51,11 @@ pub struct RepairProgress {
 }
 
 pub(in crate::jobs) fn set_checked(store: &Store, capture: &Cid) -> Result<(), StoreError> {
-    store.put(&CHECKED, &capture.to_bytes(), &true)
+    store.put(&CHECKED_CAPTURES, &capture.to_bytes(), &true)
 }
 
 pub(in crate::jobs) fn set_unchecked(store: &Store, capture: &Cid) -> Result<(), StoreError> {
-    store.remove(&CHECKED, &capture.to_bytes())
+    store.remove(&CHECKED_CAPTURES, &capture.to_bytes())
 }
 
 #[derive(Debug, Default)]
@@ -142,7 +143,7 @@ impl Survey {
 
     fn needs_check(&self, capture: Cid, row: &CaptureRow) -> Result<bool, StoreError> {
         let Some(last) = row.revisions.last() else { return Ok(false) };
-        if self.deps.store.get(&CHECKED, &capture.to_bytes())?.is_some()
+        if self.deps.store.get(&CHECKED_CAPTURES, &capture.to_bytes())?.is_some()
             || !self.deps.catalogue.holdings.get(last)?.is_whole()
         {
             return Ok(false);
@@ -203,10 +204,10 @@ impl Survey {
             tokio::task::yield_now().await;
             keys = store.keys(&CAPTURES, Some(&last), PAGE.get())?;
         }
-        for page in store.pages(&CHECKED, b"", PAGE.get()) {
+        for page in store.pages(&CHECKED_CAPTURES, b"", PAGE.get()) {
             for (key, _) in page? {
                 if if_readable(store.get(&CAPTURES, &key))?.is_none() {
-                    store.remove(&CHECKED, &key)?;
+                    store.remove(&CHECKED_CAPTURES, &key)?;
                 }
             }
             tokio::task::yield_now().await;

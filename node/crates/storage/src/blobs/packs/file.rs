@@ -112,6 +112,10 @@ impl Pack {
     pub(super) fn map(&self, cid: &Cid) -> io::Result<Map> {
         self.contents.map(cid, &self.file)
     }
+
+    pub(super) fn encoded_map(&self, cid: &Cid) -> io::Result<(Blob, Vec<u8>)> {
+        self.contents.encoded_map(cid, &self.file)
+    }
 }
 
 /// A pack that is being written. Dropping it leaves nothing.

@@ -76,6 +76,19 @@ impl Map {
         Self { runs, literals }
     }
 
+    /// The literals fill the blob between and after the runs.
+    pub(super) fn of_parts(runs: Vec<Run>, literals: Vec<u8>) -> Self {
+        Self { runs, literals }
+    }
+
+    pub(super) fn runs(&self) -> &[Run] {
+        &self.runs
+    }
+
+    pub(super) fn literals(&self) -> &[u8] {
+        &self.literals
+    }
+
     /// Number of bytes that are not in the media.
     #[must_use]
     pub fn literal_bytes(&self) -> usize {
@@ -132,7 +145,12 @@ impl Map {
 
     /// Returns `None` unless this is a valid map of a blob with this size.
     pub(super) fn decode(encoded: &[u8], blob_bytes: u64) -> Option<Self> {
-        let size = zstd::zstd_safe::get_frame_content_size(encoded).ok()??.min(2 * limits::BLOB_BYTES as u64);
+        Self::decode_within(encoded, blob_bytes, 2 * limits::BLOB_BYTES as u64)
+    }
+
+    /// The same for a map that takes at most `max_bytes` without compression.
+    pub(super) fn decode_within(encoded: &[u8], blob_bytes: u64, max_bytes: u64) -> Option<Self> {
+        let size = zstd::zstd_safe::get_frame_content_size(encoded).ok()??.min(max_bytes);
         let bytes = zstd::bulk::decompress(encoded, size as usize).ok()?;
         let mut rest = bytes.as_slice();
         let count = rest.try_get_u32_le().ok()? as usize;

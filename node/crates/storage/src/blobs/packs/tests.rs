@@ -4,7 +4,8 @@ use std::{fs, ops::Range, os::unix::fs::FileExt};
 
 use horahora_protocol::{
     Codec,
-    manifest::{Blob, File, Manifest},
+    manifest::{Blob, File, Manifest, MediaKind, Recipe, Rendition, Segment},
+    maps::Maps,
 };
 
 use super::*;
@@ -278,11 +279,11 @@ async fn partial_files_continue_after_a_kill_and_go_with_their_chunks() {
     let manifest =
         Manifest { original: vec![file], ..Manifest::new(chunks[0].cid, "site:1".parse().unwrap()) };
     let folder = blobs.dir.join("videos/.incomplete");
-    drop(partial::PartialFiles::open(&blobs, &manifest).await.unwrap().unwrap());
+    drop(partial::PartialFiles::open(&blobs, &manifest, None).await.unwrap().unwrap());
     assert!(!folder.exists(), "files without a chunk do not stay");
 
-    let files = partial::PartialFiles::open(&blobs, &manifest).await.unwrap().unwrap();
-    assert!(partial::PartialFiles::open(&blobs, &manifest).await.unwrap().is_none());
+    let files = partial::PartialFiles::open(&blobs, &manifest, None).await.unwrap().unwrap();
+    assert!(partial::PartialFiles::open(&blobs, &manifest, None).await.unwrap().is_none());
     for number in [3, 0] {
         files.write(chunks[number].cid, parts[number].clone()).await.unwrap();
     }
@@ -291,7 +292,7 @@ async fn partial_files_continue_after_a_kill_and_go_with_their_chunks() {
 
     let blobs = Blobs::open(&blobs.dir).unwrap();
     partial::remove_unlisted(&blobs).await.unwrap();
-    let files = partial::PartialFiles::open(&blobs, &manifest).await.unwrap().unwrap();
+    let files = partial::PartialFiles::open(&blobs, &manifest, None).await.unwrap().unwrap();
     assert_eq!(chunks.map(|chunk| files.lacks(&chunk.cid)), [false, true, false, false]);
     assert_eq!(partial::complete_files(&blobs, &manifest), None);
     files.write(chunks[1].cid, parts[1].clone()).await.unwrap();
@@ -303,4 +304,146 @@ async fn partial_files_continue_after_a_kill_and_go_with_their_chunks() {
     files.write(chunks[1].cid, parts[1].clone()).await.unwrap();
     files.save().await.unwrap();
     assert!(!folder.exists() && !blobs.has(&chunks[1].cid));
+}
+
+/// A video whose two originals were merged, on the node that merged them.
+struct Merged {
+    manifest: Manifest,
+    chunks: BTreeMap<Cid, Bytes>,
+    file: Vec<u8>,
+    maps: Maps,
+}
+
+fn blob_of(bytes: &[u8]) -> Blob {
+    Blob { cid: Cid::of(Codec::Raw, bytes), bytes: bytes.len() as u64 }
+}
+
+fn rendition_of(segment: Blob) -> Rendition {
+    Rendition {
+        id: "v".into(),
+        kind: MediaKind::Video,
+        recipe: Recipe { tool: String::new(), args: Vec::new() },
+        codecs: String::new(),
+        width: 0,
+        height: 0,
+        frame_rate: (1, 1),
+        sample_rate: 0,
+        channels: 0,
+        lang: None,
+        name: None,
+        loudness: None,
+        bandwidth: 0,
+        bytes: 0,
+        timescale: 1,
+        start: 0,
+        missing_ms: 0,
+        init: blob_of(b"init"),
+        segments: vec![Segment { cid: segment.cid, bytes: segment.bytes, duration: 1 }],
+    }
+}
+
+/// Each chunk has a header and two packets. The only audio chunk lasts as long as the three video chunks, and repeats its packet.
+async fn merged() -> Merged {
+    let (dir, blobs) = setup();
+    let packets: Vec<_> = (0..7).map(|seed| noise(seed, 1_000)).collect();
+    let mut file = Vec::<u8>::new();
+    for number in [0, 6, 1, 2, 3, 4, 5] {
+        file.extend(b"block".iter().chain(&packets[number]));
+    }
+    file.extend(b"block".iter().chain(&packets[6]).chain(b"index"));
+    let pair = |header: &[u8], one: usize, other: usize| {
+        Bytes::from([header, packets[one].as_slice(), packets[other].as_slice()].concat())
+    };
+    let parts = [pair(b"head", 0, 1), pair(b"head", 2, 3), pair(b"head", 4, 5), pair(b"head", 6, 6)];
+    let segment = pair(b"moof", 1, 2);
+    let path = dir.path().join("merged");
+    fs::write(&path, &file).unwrap();
+    let (source, mut writer) = (hashed(&path), PackWriter::new(dir.path(), Vec::new()).unwrap());
+    for bytes in parts.iter().chain([&segment]) {
+        let map = Matcher::new(Arc::clone(&source)).map(bytes, &[4..1_004, 1_004..2_004]).unwrap();
+        writer.add(blob_of(bytes), &map, &source).unwrap();
+    }
+    writer.set_new(|_| true);
+    let original = |parts: &[Bytes]| File {
+        name: "a.mp4".into(),
+        media_type: String::new(),
+        bytes: 2_004 * parts.len() as u64,
+        chunks: parts.iter().map(|part| blob_of(part)).collect(),
+    };
+    let manifest = Manifest {
+        original: vec![original(&parts[..3]), original(&parts[3..])],
+        renditions: vec![rendition_of(blob_of(&segment))],
+        ..Manifest::new(blob_of(b"capture").cid, "site:1".parse().unwrap())
+    };
+    let media = Media::Own(OwnFiles {
+        stem: "site/a".into(),
+        files: vec![(".mp4".into(), file.len() as u64)],
+        merged_hash: Some(blake3::hash(&file).to_string()),
+        sidecars: Vec::new(),
+    });
+    let header = Header {
+        id: PackId::of(&manifest),
+        video: manifest.video.clone(),
+        media,
+        renditions: BTreeSet::new(),
+    };
+    let new = NewPack { header, writer, files: vec![(path, ".mp4".into())] };
+    blobs.packs().change().await.store(new, None).await.unwrap();
+    let maps = maps_for_peer(&blobs, &manifest).await.unwrap();
+    let other = Manifest { renditions: Vec::new(), ..manifest.clone() };
+    assert!(maps_for_peer(&blobs, &other).await.unwrap().segments.is_empty(), "only its own segments");
+    let chunks = parts.into_iter().map(|part| (blob_of(&part).cid, part)).collect();
+    Merged { manifest, chunks, file, maps }
+}
+
+/// Writes the first chunks of a copy, and returns the file if it is complete and fits the maps.
+async fn receive(blobs: &Blobs, video: &Merged, maps: Maps, count: usize) -> Option<Vec<u8>> {
+    let hint = Hint::check(&video.manifest, maps).await?;
+    let files = partial::PartialFiles::open(blobs, &video.manifest, Some(&hint)).await.unwrap().unwrap();
+    for chunk in files.order().unwrap().into_iter().take(count) {
+        files.write(chunk.cid, video.chunks[&chunk.cid].clone()).await.unwrap();
+    }
+    files.save().await.unwrap();
+    files.verify(hint).await.unwrap().map(|file| fs::read(file.path).unwrap())
+}
+
+#[tokio::test]
+async fn a_merged_file_is_written_from_its_chunks_also_after_an_interruption() {
+    let (video, (_dir, blobs)) = (merged().await, setup());
+    let first = video.manifest.original[0].chunks[0].cid;
+    assert_eq!(video.maps.segments.len(), 1);
+    assert_eq!(receive(&blobs, &video, video.maps.clone(), 2).await, None);
+    assert_eq!(blobs.read_verified(first).await.unwrap(), video.chunks[&first]);
+    assert!(partial::PartialFiles::open(&blobs, &video.manifest, None).await.unwrap().is_none());
+    assert_eq!(receive(&blobs, &video, video.maps.clone(), 4).await.unwrap(), video.file);
+    assert_eq!(partial::complete_files(&blobs, &video.manifest), None, "the file is no original");
+}
+
+#[tokio::test]
+async fn wrong_maps_are_refused_and_cost_no_chunk() {
+    let video = merged().await;
+    let (mut wrong_segment, mut wrong_hash) = (video.maps.clone(), video.maps.clone());
+    wrong_segment.segments[0].1 = Map::of_range(0, 2_004).encode().unwrap().into();
+    wrong_hash.merged.as_mut().unwrap().hash = serde_bytes::ByteArray::new([0; 32]);
+    for maps in [wrong_segment, wrong_hash] {
+        let (_dir, blobs) = setup();
+        assert_eq!(receive(&blobs, &video, maps, 4).await, None);
+        for (cid, bytes) in &video.chunks {
+            assert_eq!(blobs.read_verified(*cid).await.unwrap(), bytes);
+        }
+    }
+
+    let run = |in_blob, in_media, length| map::Run { in_blob, in_media, length };
+    for (fault, runs, literal_bytes) in [
+        ("the same bytes twice", vec![run(0, 0, 100), run(100, 50, 100)], 0),
+        ("across two chunks", vec![run(0, 2_000, 100)], 0),
+        ("after the originals", vec![run(0, 9_000, 100)], 0),
+        ("too many literals", Vec::new(), 100_000),
+    ] {
+        let (map, mut maps) = (Map::of_parts(runs, vec![0; literal_bytes]), video.maps.clone());
+        let file = maps.merged.as_mut().unwrap();
+        (file.bytes, file.map) = (map.blob_bytes() as u64, map.encode().unwrap().into());
+        assert!(Hint::check(&video.manifest, maps).await.is_none(), "{fault}");
+    }
+    assert!(Hint::check(&video.manifest, Maps { merged: None, ..video.maps.clone() }).await.is_none());
 }
