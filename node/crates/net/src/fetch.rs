@@ -32,6 +32,7 @@ mod elsewhere;
 mod encrypted;
 mod holders;
 mod manifest;
+mod maps;
 mod outside;
 mod pace;
 mod passing;

@@ -36,6 +36,7 @@ use super::{
 };
 
 mod ledbat;
+mod maps;
 mod pacer;
 mod proofs;
 
@@ -74,7 +75,7 @@ pub(super) fn start(control: &Control, net: &Net, tasks: &Tasks) -> Result<()> {
         .accept(StreamProtocol::new(message::BLOBS))
         .map_err(|error| anyhow!("could not serve blobs: {error}"))?;
     tasks.spawn("serve", accept(server, incoming));
-    Ok(())
+    maps::start(control, net, tasks)
 }
 
 async fn accept(server: Arc<Server>, mut incoming: IncomingStreams) {

@@ -78,9 +78,18 @@ impl KeepJob {
         }
     }
 
+    pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
+        let fetched = self.fetch_versions(video, job).await;
+        // The worker queues the files only after a success, but some versions may be complete.
+        if fetched.is_err() {
+            self.library.queue(video)?;
+        }
+        fetched
+    }
+
     /// Fetches every version of a video. One that nobody has does not fail the others, and a user does not wait for one whose holders
     /// are offline.
-    pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
+    async fn fetch_versions(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         // A deletion that is under way would remove blobs that this job has already found.
         drop(self.garbage.lock_revisions().await);
         // A withdrawal removes the row of a video that is not stored here yet.
@@ -249,8 +258,6 @@ impl KeepJob {
         if self.deps.fetch.is_only_encrypted(&cid) && self.is_wanted(video)? {
             Box::pin(self.restored.finish(cid, &manifest)).await?;
         }
-        // The copy is complete even if its file has to wait.
-        self.library.queue(video)?;
         self.fetch_earlier_revisions(text, &manifest, cid, video).await
     }
 
