@@ -52,13 +52,10 @@ impl Fetch {
         None
     }
 
-    /// No signed hash covers the container of a merged file. It is therefore taken only from nodes that could also have
-    /// published the originals.
+    /// No signed hash covers the container of a merged file. It is therefore taken only from the node that signed the
+    /// originals, over a connection that its key authenticates.
     fn may_send_container(&self, node: &NodeId, capture: &Cid) -> bool {
-        let catalogue = &self.0.catalogue;
-        let Ok(Some(row)) = catalogue.captures.row(capture) else { return false };
-        let mut views = row.groups.iter().filter_map(|group| catalogue.groups().get(group));
-        row.by == Some(*node) || views.any(|view| view.group.counts(node))
+        matches!(self.0.catalogue.captures.row(capture), Ok(Some(row)) if row.by == Some(*node))
     }
 
     /// Released nodes do not know the protocol.
