@@ -64,6 +64,9 @@ const CONTAINERS: &str = concat!(
     "aiff,ape,au,caf,dsf,mpc,mpc8,oma,qcp,shn,tak,tta,voc,vqf,w64,wv",
 );
 
+/// Arguments before the input for work on single images and on audio, where more threads cost more than they save.
+const ONE_THREAD: [&str; 4] = ["-threads", "1", "-filter_threads", "1"];
+
 /// Arguments for every call of ffmpeg and ffprobe, before the input: they restrict protocols and containers.
 fn guarded(containers: &str) -> [String; 4] {
     ["-protocol_whitelist", "file,pipe", "-format_whitelist", containers].map(str::to_owned)

@@ -1,23 +1,39 @@
-//! Measures the loudness of audio tracks with ffmpeg's `ebur128` filter. Source: ITU-R BS.1770, EBU R 128.
+//! Measures the loudness of audio tracks. ffmpeg decodes them in the sandbox, and the node measures the samples. ffmpeg's filter
+//! `ebur128` gives the same figures, but takes twice as long as the decoding, mostly to resample all audio for one peak.
 
 use std::{path::Path, time::Duration};
 
+use anyhow::Result;
 use horahora_protocol::manifest::Loudness;
 use horahora_system::{
     boxed,
-    process::{ProcessError, tail},
+    linux::streams::enlarge_pipe,
+    process::{Output, tail},
+    tasks::spawn_blocking,
     tools::Toolset,
 };
+use tokio::io::AsyncReadExt;
 
 use super::{
-    ffmpeg_reading,
+    ONE_THREAD, ffmpeg_reading,
     ladder::{How, Rung},
+    probe::{HEADER_ALONE, has_streams_in_header},
 };
+
+mod gate;
+mod meter;
+mod peak;
+mod wav;
+mod weighting;
+
+use meter::Meter;
 
 /// Time limit in seconds for short files. Longer ones have to be measured at playing speed at least.
 const SHORTEST_LIMIT: f64 = 300.0;
-/// Loudness in hundredths of LUFS up to which audio counts as silence. The filter's scale begins here.
-const SILENCE: i32 = -7_000;
+/// Joins frames, because each one wakes two threads of ffmpeg and one of the node.
+const LONG_FRAMES: &str = "asetnsamples=n=16384:p=0";
+/// Samples are measured in batches of about this size, so that few threads are woken.
+const BATCH_BYTES: usize = 1 << 19;
 
 /// Measures the audio of a rendition. Returns `None` for silence and for files that cannot be read.
 #[boxed]
@@ -28,8 +44,8 @@ pub async fn measure(tools: &Toolset, file: &Path, rung: &Rung, duration: f64) -
         _ => "",
     };
     let limit = Duration::from_secs_f64(duration.max(SHORTEST_LIMIT));
-    match run(tools, file, rung.stream, &format!("{mix}ebur128=peak=true:framelog=quiet"), limit).await {
-        Ok(summary) => read(&summary).filter(|loudness| loudness.integrated > SILENCE),
+    match run(tools, file, rung.stream, &format!("{mix}{LONG_FRAMES}"), limit).await {
+        Ok(loudness) => loudness,
         Err(error) => {
             tracing::debug!(file = %file.display(), "could not measure the loudness: {error}");
             None
@@ -43,53 +59,33 @@ async fn run(
     stream: u32,
     filter: &str,
     limit: Duration,
-) -> Result<String, ProcessError> {
+) -> Result<Option<Loudness>> {
+    let mut options = [["-nostdin", "-v", "error"].as_slice(), &ONE_THREAD].concat();
+    options.extend(has_streams_in_header(file).await.then_some(HEADER_ALONE));
     let stream = format!("0:{stream}");
-    let mut running =
-        ffmpeg_reading(tools, &["-nostdin", "-hide_banner", "-nostats", "-v", "info", "-threads", "1"], file)
-            .args(["-map", &stream, "-vn", "-af", filter, "-f", "null", "-"])
-            .start()?;
-    // ffmpeg prints the summary at the end.
-    let (_stdout, stderr) = running.pipes();
-    let mut summary = String::new();
-    let read = tail(stderr, |line| {
-        if summary.len() < 1 << 10 && is_figure(line) {
-            summary = format!("{summary}{}\n", line.trim());
-        } else if line.ends_with("Summary:") {
-            summary.clear();
-        }
-        false
-    });
-    let rest = running.within(limit, read).await?;
-    running.finish(rest).await?;
-    Ok(summary)
+    let mut running = ffmpeg_reading(tools, &options, file)
+        .args(["-map", &stream, "-af", filter])
+        .args(wav::OUTPUT_ARGS.split(' '))
+        .start()?;
+    let (output, errors) = running.pipes();
+    enlarge_pipe(&output);
+    let work = async { tokio::join!(read(output), tail(errors, |_| false)) };
+    let (loudness, complaints) = running.within(limit, work).await?;
+    running.finish(complaints).await?;
+    loudness
 }
 
-fn is_figure(line: &str) -> bool {
-    let line = line.trim_start();
-    line.starts_with("I:") || line.starts_with("Peak:")
-}
-
-/// Reads lines such as `I: -14.2 LUFS` and `Peak: -0.3 dBFS`.
-fn read(summary: &str) -> Option<Loudness> {
-    let hundredths = |name: &str| {
-        let line = summary.lines().find_map(|line| line.strip_prefix(name))?;
-        let number: f64 = line.split_whitespace().next()?.parse().ok()?;
-        number.is_finite().then(|| (number * 100.0).round() as i32)
-    };
-    Some(Loudness { integrated: hundredths("I:")?, peak: hundredths("Peak:")? })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_summary_of_ebur128_is_parsed() {
-        let summary = "I:         -14.2 LUFS\nPeak:       0.3 dBFS\n";
-        assert_eq!(read(summary), Some(Loudness { integrated: -1_420, peak: 30 }));
-        assert_eq!(read("I: -70.0 LUFS\nPeak: -inf dBFS\n"), None);
-        assert_eq!(read("I: -70.0 LUFS\n"), None);
-        assert!(is_figure("    Peak:       -0.3 dBFS") && !is_figure("  Loudness range:"));
+async fn read(mut output: Output) -> Result<Option<Loudness>> {
+    let mut meter = Meter::new(&wav::Format::read(&mut output).await?);
+    let wanted = BATCH_BYTES.next_multiple_of(meter.step_bytes());
+    let mut batch = Vec::with_capacity(wanted);
+    while (&mut output).take(wanted as u64).read_to_end(&mut batch).await? > 0 {
+        (meter, batch) = spawn_blocking(move || {
+            meter.push(&batch);
+            batch.clear();
+            (meter, batch)
+        })
+        .await?;
     }
+    Ok(meter.finish())
 }
