@@ -8,7 +8,7 @@ use std::{
 use horahora_system::{boxed, process::Invocation, tools::Toolset};
 
 use super::{
-    CONTAINERS, confinement, guarded,
+    CONTAINERS, ONE_THREAD, confinement, guarded,
     probe::{HEADER_ALONE, Light, has_streams_in_header},
 };
 
@@ -67,6 +67,10 @@ pub async fn small(tools: &Toolset, image: &Path, max_bytes: usize) -> Option<Ve
 /// Added to the time of a key frame. ffmpeg seeks to the last key frame before a time, so this finds the right one
 /// despite rounding.
 const AFTER_KEY: f64 = 0.02;
+/// Passes only the key frame that the seek has found. The decoder would otherwise decode several more before the first one is
+/// written. Packets pass again after 30 s or 4 MB, so that a long file is not read to its end. `ld(0)` is the key frame's place.
+const FIRST_KEY: &str =
+    r"noise=drop=if(ld(0)\,lt(pts*tb\,30)*lt(pos-ld(0)\,4e6)\,not(st(0\,key*gte(pts*tb\,-0.05)*pos)))";
 const FIT: &str = "scale=w='min(1280,iw*sar)':h='min(720,ih)':force_original_aspect_ratio=decrease:force_divisible_by=2,setsar=1,format=yuvj420p";
 
 async fn jpeg(
@@ -79,13 +83,17 @@ async fn jpeg(
     let mut begin = Vec::new();
     if has_streams_in_header(file).await {
         begin.push(HEADER_ALONE.to_owned());
+        if key.is_some() {
+            begin.extend(["-bsf:v", FIRST_KEY].map(str::to_owned));
+        }
     }
     if let Some(at) = key {
         let jump = ["-skip_frame", "nokey", "-noaccurate_seek", "-ss"].map(str::to_owned);
         begin.extend(jump.into_iter().chain([format!("{:.3}", at + AFTER_KEY)]));
     }
     let invocation = Invocation::new(&tools.ffmpeg)
-        .args(["-nostdin", "-v", "error", "-threads", "1"])
+        .args(["-nostdin", "-v", "error"])
+        .args(ONE_THREAD)
         .args(begin)
         .args(guarded(containers))
         .args(["-i"])

@@ -5,8 +5,8 @@ use std::{path::Path, time::Duration};
 use horahora_system::{boxed, process::Invocation, tools::Toolset};
 
 use super::{
-    CONTAINERS, confinement, guarded,
-    probe::{Timing, VideoStream},
+    CONTAINERS, ONE_THREAD, confinement, guarded,
+    probe::{HEADER_ALONE, Timing, VideoStream, has_streams_in_header, probe},
     recipe::frame,
 };
 
@@ -24,6 +24,7 @@ const SHEET_BYTES: usize = 1 << 20;
 /// Time limit as a multiple of the video's duration.
 const SLOWEST: f64 = 4.0;
 const SHORTEST_LIMIT: f64 = 300.0;
+const KEY_PACKETS: &str = "noise=drop=not(key)";
 
 /// Sizes and times of a storyboard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,16 +57,22 @@ impl Layout {
     }
 
     /// The filter for ffmpeg. Each image shows the last frame of its time span. If the video ends early, its last
-    /// frame is repeated.
-    fn filter(self, video: &VideoStream, framed: bool) -> String {
+    /// frame is repeated. Frames are scaled where they are fewest: first of all if the input `is_sparse`.
+    fn filter(self, video: &VideoStream, framed: bool, is_sparse: bool) -> String {
         let Self { width, height, every_ms, .. } = self;
         let (fitting, bars) = frame(framed, width, height);
-        let deinterlace = if video.interlaced { "yadif," } else { "" };
-        format!(
-            "fps=fps=1000/{every_ms}:start_time=0:round=down,tpad=stop=-1:stop_mode=clone,{deinterlace}\
-             scale={width}:{height}{fitting}:flags=bicubic+accurate_rnd+bitexact,{}setsar=1,format=yuvj420p{bars},tile={SIDE}x{SIDE}",
+        let choose = format!("fps=fps=1000/{every_ms}:start_time=0:round=down");
+        let repeat = "tpad=stop=-1:stop_mode=clone";
+        let scale = format!(
+            "scale={width}:{height}{fitting}:flags=bicubic+accurate_rnd+bitexact,{}setsar=1,format=yuvj420p{bars}",
             video.light.filter()
-        )
+        );
+        let images = match (video.interlaced, is_sparse) {
+            (true, _) => format!("{choose},{repeat},yadif,{scale}"),
+            (false, true) => format!("{scale},{choose},{repeat}"),
+            (false, false) => format!("{choose},{scale},{repeat}"),
+        };
+        format!("{images},tile={SIDE}x{SIDE}")
     }
 }
 
@@ -86,13 +93,18 @@ pub async fn sheets(
     let skip: &[&str] = match video.codec.as_str() {
         _ if !enough => &[],
         // This decoder ignores `-skip_frame`.
-        "vp9" => &["-bsf:v", "noise=drop=not(key)"],
+        "vp9" => &["-bsf:v", KEY_PACKETS],
+        _ if is_plain_mp4(tools, file).await => {
+            &[HEADER_ALONE, "-bsf:v", KEY_PACKETS, "-skip_frame", "nokey"]
+        }
         _ => &["-skip_frame", "nokey"],
     };
     let (stream, count) = (format!("0:{}", video.index), sheets.to_string());
-    let filter = layout.filter(video, timing.canvas.is_some());
+    let is_sparse = enough && timing.keys.len() < layout.pictures as usize;
+    let filter = layout.filter(video, timing.canvas.is_some(), is_sparse);
     let invocation = Invocation::new(&tools.ffmpeg)
-        .args(["-nostdin", "-v", "error", "-threads", "1"])
+        .args(["-nostdin", "-v", "error"])
+        .args(ONE_THREAD)
         .args(guarded(CONTAINERS))
         .args(skip)
         .args(timing.placement.needed_clock().map_or_else(Vec::new, |clock| clock.input_args(video.index)))
@@ -110,6 +122,11 @@ pub async fn sheets(
             None
         }
     }
+}
+
+/// Whether the header alone gives ffmpeg the key frames and their times. It then does not move the start of the file to 0.
+async fn is_plain_mp4(tools: &Toolset, file: &Path) -> bool {
+    has_streams_in_header(file).await && probe(tools, file).await.is_ok_and(|found| found.start == 0.0)
 }
 
 /// Separates JPEG files that follow one another. Each ends with an EOI marker, which appears nowhere else in a JPEG
