@@ -29,6 +29,9 @@ pub use timing::{Packets, Timing};
 
 const TIMEOUT: Duration = Duration::from_secs(600);
 const REPORT_BYTES: usize = 4 << 20;
+/// One question for the properties and the tags of a file, so that one answer is remembered for both.
+const REPORT: [&str; 7] =
+    ["-v", "error", "-of", "json=compact=1", "-show_streams", "-show_format", "-show_chapters"];
 /// Maximum number of pixels in a frame. 8K video has half as many.
 const PIXELS: u64 = 1 << 26;
 /// Lets ffmpeg and ffprobe start without decoding a second of each stream first.
@@ -208,8 +211,7 @@ pub struct TextStream {
 /// ffprobe does not run.
 #[boxed]
 pub async fn probe(tools: &Toolset, file: &Path) -> Result<Probe, Failure> {
-    let args = ["-v", "error", "-of", "json", "-show_streams", "-show_format", "-show_chapters"];
-    let json = ask(tools, &args, file, REPORT_BYTES).await?;
+    let json = ask(tools, &REPORT, file, REPORT_BYTES).await?;
     let report: Report = serde_json::from_slice(&json).map_err(|error| {
         Failure::new(Code::ToolBroken, format!("could not read ffprobe's output: {error}"))
     })?;

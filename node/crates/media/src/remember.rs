@@ -1,7 +1,6 @@
 //! Remembers the latest answers of ffprobe, because the jobs of a video ask the same questions.
 
 use std::{
-    num::NonZeroUsize,
     os::unix::fs::MetadataExt as _,
     path::Path,
     sync::{Arc, LazyLock},
@@ -10,13 +9,37 @@ use std::{
 use lru::LruCache;
 use parking_lot::Mutex;
 
-/// Number of answers that are remembered.
-const ANSWERS: NonZeroUsize = NonZeroUsize::new(64).expect("it is not 0");
-/// Maximum size of such an answer. Longer ones list the frames of long videos.
+/// Memory for all answers. An import lists all of its files before it stores the first, and makes previews after the last.
+/// This is enough for about 2,000 files. Further ones are probed again for each step.
+const MEMORY_BYTES: usize = 8 << 20;
+/// Estimated memory for a question and its place in the cache.
+const QUESTION_BYTES: usize = 512;
+/// Maximum size of an answer. Longer ones list the frames of long videos.
 const MAX_OUTPUT_BYTES: usize = 64 << 10;
 
-static LATEST: LazyLock<Mutex<LruCache<Question, Arc<[u8]>>>> =
-    LazyLock::new(|| Mutex::new(LruCache::new(ANSWERS)));
+static LATEST: LazyLock<Mutex<Answers>> = LazyLock::new(|| Mutex::new(Answers::new()));
+
+struct Answers {
+    cache: LruCache<Question, Arc<[u8]>>,
+    bytes: usize,
+}
+
+impl Answers {
+    fn new() -> Self {
+        Self { cache: LruCache::unbounded(), bytes: 0 }
+    }
+
+    fn put(&mut self, question: Question, answer: Arc<[u8]>) {
+        let size = |answer: &[u8]| answer.len() + QUESTION_BYTES;
+        self.bytes += size(&answer);
+        self.bytes -= self.cache.put(question, answer).map_or(0, |replaced| size(&replaced));
+        while self.bytes > MEMORY_BYTES
+            && let Some((_, oldest)) = self.cache.pop_lru()
+        {
+            self.bytes -= size(&oldest);
+        }
+    }
+}
 
 /// A question about a file in its current state.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -42,7 +65,8 @@ pub(super) async fn remembered<E>(
         bytes: found.len(),
         changed: (found.ctime(), found.ctime_nsec()),
     });
-    if let Some(response) = question.as_ref().and_then(|question| LATEST.lock().get(question).cloned()) {
+    if let Some(response) = question.as_ref().and_then(|question| LATEST.lock().cache.get(question).cloned())
+    {
         return Ok(response);
     }
     let response: Arc<[u8]> = ask.await?.into();
@@ -55,6 +79,16 @@ pub(super) async fn remembered<E>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_oldest_answers_make_room() {
+        let question = |inode| Question { words: Vec::new(), device: 0, inode, bytes: 0, changed: (0, 0) };
+        let mut answers = Answers::new();
+        for inode in [1, 2, 3, 3] {
+            answers.put(question(inode), vec![0_u8; MEMORY_BYTES / 3].into());
+        }
+        assert_eq!([1, 2, 3].map(|inode| answers.cache.contains(&question(inode))), [false, true, true]);
+    }
 
     #[tokio::test]
     async fn only_new_questions_are_asked() {

@@ -18,7 +18,7 @@ use crate::support::{
 /// Writes 20 seconds of video and audio, and returns the size of the file.
 async fn write_film(path: &Path, kbps: u32) -> u64 {
     let args = format!(
-        "-v error -f lavfi -i testsrc2=s=320x180:r=10:d=20,noise=alls=90:allf=t -f lavfi -i sine=d=20 \
+        "-v error -f lavfi -i testsrc2=s=320x180:r=10:d=20,noise=alls=90:allf=t -f lavfi -i sine=d=20:r=8000 \
          -preset ultrafast -g 20 -b:v {kbps}k -maxrate {kbps}k -bufsize {kbps}k"
     );
     let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);

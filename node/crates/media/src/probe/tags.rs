@@ -5,7 +5,8 @@ use std::{collections::BTreeMap, path::Path, time::Duration};
 use horahora_system::{boxed, read_text, tools::Toolset};
 use serde_json::Value;
 
-use super::{REPORT_BYTES, ffprobe};
+use super::{REPORT, REPORT_BYTES, ffprobe};
+use crate::remember::remembered;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -21,9 +22,7 @@ pub struct Header {
 /// The header of a file. Empty if ffprobe cannot read the file.
 #[boxed]
 pub async fn header(tools: &Toolset, file: &Path) -> Header {
-    let entries = "format=format_name,duration:format_tags:stream_tags";
-    let args = ["-v", "error", "-of", "json", "-show_entries", entries];
-    let report = ffprobe(tools, &args, file).output(TIMEOUT, REPORT_BYTES).await;
+    let report = remembered(&REPORT, file, ffprobe(tools, &REPORT, file).output(TIMEOUT, REPORT_BYTES)).await;
     let report: Value = report.ok().and_then(|json| read_text::json(&json).ok()).unwrap_or_default();
     let seconds = report["format"]["duration"].as_str().and_then(|seconds| seconds.parse::<f64>().ok());
     Header { tags: read(&report), duration_ms: (seconds.unwrap_or(0.0) * 1_000.0) as u64 }
