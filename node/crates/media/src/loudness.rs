@@ -20,11 +20,8 @@ use super::{
     probe::{HEADER_ALONE, has_streams_in_header},
 };
 
-mod gate;
 mod meter;
-mod peak;
 mod wav;
-mod weighting;
 
 use meter::Meter;
 
@@ -76,16 +73,16 @@ async fn run(
 }
 
 async fn read(mut output: Output) -> Result<Option<Loudness>> {
-    let mut meter = Meter::new(&wav::Format::read(&mut output).await?);
-    let wanted = BATCH_BYTES.next_multiple_of(meter.step_bytes());
+    let mut meter = Meter::new(&wav::Format::read(&mut output).await?)?;
+    let wanted = BATCH_BYTES.next_multiple_of(meter.frame_bytes());
     let mut batch = Vec::with_capacity(wanted);
     while (&mut output).take(wanted as u64).read_to_end(&mut batch).await? > 0 {
         (meter, batch) = spawn_blocking(move || {
-            meter.push(&batch);
+            meter.push(&batch)?;
             batch.clear();
-            (meter, batch)
+            anyhow::Ok((meter, batch))
         })
-        .await?;
+        .await??;
     }
     Ok(meter.finish())
 }

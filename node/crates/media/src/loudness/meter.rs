@@ -1,84 +1,51 @@
 //! Measures the integrated loudness and the true peak of decoded audio. Source: ITU-R BS.1770-5, EBU R 128.
 
+use ebur128::{Channel, EbuR128, Error, Mode};
 use horahora_protocol::manifest::Loudness;
 
-use super::{
-    gate::Gate,
-    peak::{Interpolator, Peak},
-    wav::Format,
-    weighting::Weighting,
-};
+use super::wav::Format;
 
 /// Positions in [`Format::speakers`]: the subwoofer, and those beside and behind the listener.
 const SUBWOOFER: u32 = 3;
 const SURROUND: [u32; 8] = [4, 5, 8, 9, 10, 15, 16, 17];
-const SURROUND_WEIGHT: f64 = 1.41;
 
 #[derive(Debug)]
-pub(super) struct Meter {
-    /// Samples of one channel in 100 ms.
-    step: usize,
-    channels: Vec<Channel>,
-    interpolator: Interpolator,
-    gate: Gate,
-}
-
-#[derive(Debug)]
-struct Channel {
-    weight: f64,
-    weighting: Weighting,
-    peak: Peak,
-}
+pub(super) struct Meter(EbuR128);
 
 impl Meter {
-    pub(super) fn new(format: &Format) -> Self {
+    pub(super) fn new(format: &Format) -> Result<Self, Error> {
+        let mut meter = EbuR128::new(format.channels.into(), format.rate, Mode::I | Mode::TRUE_PEAK)?;
         let mut speakers = (0..u32::BITS).filter(|bit| format.speakers & (1 << bit) != 0);
-        let channel = |_| Channel {
-            weight: match speakers.next() {
-                Some(SUBWOOFER) => 0.0,
-                Some(speaker) if SURROUND.contains(&speaker) => SURROUND_WEIGHT,
-                _ => 1.0,
-            },
-            weighting: Weighting::new(format.rate),
-            peak: Peak::default(),
-        };
-        Self {
-            step: format.rate as usize / 10,
-            channels: (0..format.channels).map(channel).collect(),
-            interpolator: Interpolator::new(format.rate),
-            gate: Gate::new(),
+        for channel in 0..meter.channels() {
+            // Only the weight of a position matters.
+            let position = match speakers.next() {
+                Some(SUBWOOFER) => Channel::Unused,
+                Some(speaker) if SURROUND.contains(&speaker) => Channel::LeftSurround,
+                _ => Channel::Center,
+            };
+            meter.set_channel(channel, position)?;
         }
+        Ok(Self(meter))
     }
 
-    pub(super) fn step_bytes(&self) -> usize {
-        self.step * self.channels.len() * size_of::<f32>()
+    /// Size of one sample of each channel.
+    pub(super) fn frame_bytes(&self) -> usize {
+        self.0.channels() as usize * size_of::<f32>()
     }
 
-    /// Adds interleaved samples. Only the last call may end within a step.
-    pub(super) fn push(&mut self, bytes: &[u8]) {
-        let (count, mut samples) = (self.channels.len(), Vec::<f32>::with_capacity(self.step));
-        for step in bytes.chunks(self.step_bytes()) {
-            let (all, _) = step.as_chunks::<4>();
-            let mut energy = 0.0;
-            for (place, channel) in self.channels.iter_mut().enumerate() {
-                samples.clear();
-                samples.extend(all.chunks_exact(count).map(|frame| f32::from_le_bytes(frame[place])));
-                energy += channel.weight * channel.weighting.energy(&samples);
-                channel.peak.push(&samples, &self.interpolator);
-            }
-            if samples.len() == self.step {
-                self.gate.push(energy / self.step as f64);
-            }
-        }
+    /// Adds whole frames of interleaved samples.
+    pub(super) fn push(&mut self, bytes: &[u8]) -> Result<(), Error> {
+        let samples: Vec<f32> = bytes.as_chunks().0.iter().copied().map(f32::from_le_bytes).collect();
+        self.0.add_frames_f32(&samples)
     }
 
     /// The figures, rounded to tenths of a decibel. `None` for silence.
     pub(super) fn finish(&self) -> Option<Loudness> {
-        let peak = self.channels.iter().map(|channel| channel.peak.largest).fold(0.0, f32::max);
+        let peaks = (0..self.0.channels()).filter_map(|channel| self.0.true_peak(channel).ok());
         let hundredths = |decibels: f64| decibels.is_finite().then(|| (decibels * 10.0).round() as i32 * 10);
         Some(Loudness {
-            integrated: hundredths(self.gate.integrated()?)?,
-            peak: hundredths(20.0 * f64::from(peak).log10())?,
+            integrated: hundredths(self.0.loudness_global().ok()?)?,
+            peak: hundredths(20.0 * peaks.fold(0.0, f64::max).log10())?,
         })
     }
 }
@@ -91,12 +58,12 @@ mod tests {
 
     /// Measures a tone of 1 kHz that is the same in all channels. Each part has its level in dBFS and its seconds.
     fn tone(format: &Format, parts: &[(f64, u32)]) -> Option<(i32, i32)> {
-        let mut meter = Meter::new(format);
+        let mut meter = Meter::new(format).unwrap();
         for (level, seconds) in parts {
             let wave = |n: u32| (TAU * 1_000.0 * f64::from(n) / f64::from(format.rate)).sin();
             let sample = |n: u32| (10_f64.powf(level / 20.0) * wave(n)) as f32;
             let frame = |n: u32| sample(n).to_le_bytes().repeat(format.channels.into());
-            meter.push(&(0..format.rate * seconds).flat_map(frame).collect::<Vec<u8>>());
+            meter.push(&(0..format.rate * seconds).flat_map(frame).collect::<Vec<u8>>()).unwrap();
         }
         meter.finish().map(|loudness| (loudness.integrated, loudness.peak))
     }
@@ -125,10 +92,11 @@ mod tests {
 
     #[test]
     fn a_peak_between_samples_is_found() {
-        let mut meter = Meter::new(&Format { rate: 48_000, channels: 1, speakers: 0 });
+        let mut meter = Meter::new(&Format { rate: 48_000, channels: 1, speakers: 0 }).unwrap();
         // The samples of this tone stay 3 dB below its peaks.
         let sample = |n: u32| (f64::from(n) / 999.0).min(1.0) * (TAU * (f64::from(n) / 4.0 + 0.125)).sin();
-        meter.push(&(0..24_000).flat_map(|n| (sample(n) as f32).to_le_bytes()).collect::<Vec<u8>>());
-        assert_eq!(meter.finish().unwrap().peak, 0);
+        meter.push(&(0..24_000).flat_map(|n| (sample(n) as f32).to_le_bytes()).collect::<Vec<u8>>()).unwrap();
+        // EBU Tech 3341 allows this much.
+        assert!((-40..=20).contains(&meter.finish().unwrap().peak));
     }
 }
