@@ -16,6 +16,8 @@ use tokio::sync::watch;
 const LISTINGS: Table<Listing> = Table::named("listings");
 /// The same videos by the time of their latest change, followed by their ID.
 const CHANGES: Table<VideoId> = Table::named("listing_changes");
+/// Videos per write. Their rows fit into a redo record, which costs less than a transaction.
+const WRITTEN_VIDEOS: usize = 250;
 
 /// The state of a video in lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,6 +101,10 @@ impl ChangeLog {
 
     /// Stores the states that differ from the known ones. Only one task may call this.
     pub(super) fn record(&self, states: &[(VideoId, Option<Listed>)]) -> Result<(), StoreError> {
+        states.chunks(WRITTEN_VIDEOS).try_for_each(|states| self.write(states))
+    }
+
+    fn write(&self, states: &[(VideoId, Option<Listed>)]) -> Result<(), StoreError> {
         // Readers would miss a change before their cursor, so a clock that was set back does not count.
         let now = clock::now().max(self.newest.borrow().plus_ms(1));
         let mut batch = Batch::default();

@@ -129,7 +129,7 @@ impl Feeds {
                 let head = Head { seq: entry.seq, entry: Cid::of(Codec::DagCbor, &blocks.entry) };
                 last = Some(head);
                 // One batch of listings can name tens of thousands of videos.
-                if tx.is_full() {
+                if tx.is_full() || tx.fills_redo_record() {
                     tx.put(&FEEDS, &feed_key(&id), &head);
                     tx.commit()?;
                 }

@@ -15,8 +15,11 @@ use super::{Batch, TREES, indexes};
 /// The tree with the redo record. It is not a table, so no backup has it.
 const REDO_TREE: &str = "redo";
 const REDO_KEY: &[u8] = b"batch";
-/// Larger batches use a transaction. sled would move their record to a separate file, which a power cut can remove.
-const MAX_REDO_BYTES: usize = 32 << 10;
+/// Larger batches use a transaction. In a database with sled's default segments, a record of 128 KiB would get a separate file,
+/// which a power cut can remove.
+const MAX_REDO_BYTES: usize = 120 << 10;
+/// Maximum size of the CBOR headers of one row in a record.
+const ROW_HEADER_BYTES: usize = 13;
 
 /// The name of a table, a key, and the new value.
 type RedoRow = (String, ByteBuf, Option<ByteBuf>);
@@ -72,8 +75,7 @@ impl Commits {
         if batch.len() == 1 {
             return apply(trees, batch);
         }
-        let sizes = batch.0.iter().map(|((_, key), value)| key.len() + value.as_ref().map_or(0, Vec::len));
-        if sizes.sum::<usize>() > MAX_REDO_BYTES {
+        if record_bytes(batch) > MAX_REDO_BYTES {
             return apply_in_transaction(trees, batch);
         }
         // A damaged page must fail the batch before it has a record, which would fail each start and the rebuild.
@@ -82,6 +84,26 @@ impl Commits {
         apply(trees, batch)?;
         self.redo.remove(REDO_KEY).map(drop)
     }
+}
+
+impl Batch {
+    /// Whether bulk work should write this batch before it adds more. The other half of the record is for the last step and for the
+    /// rows of indexes.
+    ///
+    /// A transaction writes its rows in random order, keeps every replaced page in memory until its end, and finds that the cache
+    /// has dropped the pages that were read for its first rows.
+    #[must_use]
+    pub fn fills_redo_record(&self) -> bool {
+        record_bytes(self) >= MAX_REDO_BYTES / 2
+    }
+}
+
+/// At least the size of a batch's record.
+fn record_bytes(batch: &Batch) -> usize {
+    let sizes = batch.0.iter().map(|((table, key), value)| {
+        ROW_HEADER_BYTES + TREES[*table].0.len() + key.len() + value.as_ref().map_or(0, Vec::len)
+    });
+    sizes.sum()
 }
 
 fn add_index_rows(trees: &[Tree], batch: &mut Batch) -> sled::Result<()> {
@@ -172,6 +194,18 @@ mod tests {
         store.put(&SECOND, b"new", &4).unwrap();
         drop(store);
         assert_eq!(Store::open(dir.path()).unwrap().get(&SECOND, b"new").unwrap(), Some(4));
+    }
+
+    #[test]
+    fn a_record_is_never_larger_than_expected() {
+        for (rows, bytes) in [(1, 0), (2, 70_000), (300, 1), (300, 300)] {
+            let mut batch = Batch::default();
+            for row in 0..rows {
+                batch.0.insert((FIRST.index, format!("{row:0300}").into()), Some(vec![0; bytes]));
+                batch.remove(&SECOND, format!("{row}").as_bytes());
+            }
+            assert!(encode(&batch).len() <= record_bytes(&batch), "{rows} rows of {bytes} bytes");
+        }
     }
 
     #[test]
