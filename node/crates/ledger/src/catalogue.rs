@@ -16,14 +16,13 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     blobs::Blobs,
-    db::{Batch, Store, StoreError, Table, if_readable},
+    db::{Batch, Changes, Store, StoreError, Table, if_readable},
     tables::{
         CAPTURES, CaptureRow, ELSEWHERE, FOLLOW_LINKS, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, PEERS,
         PROFILES, State, TALLIES, VIDEOS, VideoRow,
     },
 };
 use horahora_system::boxed;
-use tokio::sync::broadcast;
 
 use super::{
     absences::Absences,
@@ -84,9 +83,6 @@ pub const CREATOR_NAMES: Table<NameRow> = Table::named("creator_names");
 /// Tag corrections by moderators, under the videos' ids.
 pub const TAGS: Table<TagsRow> = Table::named("tags");
 
-/// Capacity of the channel for new manifests. A receiver that falls behind checks all manifests.
-const NEW_MANIFESTS: usize = 1024;
-
 /// Handle to the catalogue. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Catalogue(Arc<Parts>);
@@ -128,7 +124,7 @@ pub struct Parts {
     hides_adult: AtomicBool,
     copies: Copies,
     pub(super) me: NodeId,
-    pub(super) new_manifests: broadcast::Sender<Cid>,
+    pub(super) new_manifests: Changes,
 }
 
 impl Catalogue {
@@ -144,7 +140,6 @@ impl Catalogue {
         let me = key.node_id();
         let events = Events::default();
         let dht = DhtAnnouncer::default();
-        let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
         let approvals = Approvals::open(store.clone(), groups.clone())?;
         let measures = EffectiveMeasures::open(store.clone(), groups.clone(), me)?;
         let copies = Copies::open(store.clone(), me)?;
@@ -191,7 +186,7 @@ impl Catalogue {
             hides_adult: AtomicBool::new(true),
             copies,
             me,
-            new_manifests,
+            new_manifests: Changes::default(),
         }));
         catalogue.holdings.recount()?;
         if is_upgrade {
@@ -324,10 +319,10 @@ impl Catalogue {
         Ok(hash.finalize())
     }
 
-    /// Receives the addresses of new manifests from other nodes' feeds.
+    /// The addresses of new manifests from other nodes' feeds. They are recorded before their transaction ends.
     #[must_use]
-    pub fn new_manifests(&self) -> broadcast::Receiver<Cid> {
-        self.new_manifests.subscribe()
+    pub fn new_manifests(&self) -> &Changes {
+        &self.new_manifests
     }
 
     pub fn video(&self, id: &VideoId) -> Result<Option<VideoRow>, StoreError> {

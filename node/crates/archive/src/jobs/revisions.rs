@@ -9,10 +9,13 @@ use horahora_storage::{
     tables::{HOLDINGS, MANIFESTS, VIDEOS, VideoRow},
 };
 use horahora_system::tasks::Tasks;
-use tokio::sync::broadcast::error::RecvError;
+use tokio::task::yield_now;
 
 use super::{Deps, pins::Pins, shared::Shared};
 use crate::equal_captures::authors::further_captures;
+
+/// Manifests per database read.
+const PAGE: usize = 1_000;
 
 /// Follows the new revisions in the catalogue.
 #[derive(Debug)]
@@ -31,26 +34,29 @@ impl Revisions {
     pub(super) fn follow(self: &Arc<Self>, tasks: &Tasks) {
         let revisions = Arc::clone(self);
         tasks.spawn("revisions", async move {
-            let mut learned = revisions.deps.catalogue.new_manifests();
+            let learned = revisions.deps.catalogue.new_manifests();
+            learned.follow();
             if let Err(error) = revisions.count_uncounted().await {
                 tracing::error!("could not count the stored blobs of videos: {error}");
             }
             loop {
-                let done = match learned.recv().await {
-                    Ok(manifest) => revisions.note_revision(manifest).await,
-                    Err(RecvError::Lagged(_)) => revisions.count_uncounted().await,
-                    Err(RecvError::Closed) => return,
-                };
-                if let Err(error) = done {
-                    tracing::error!("could not process the new revision of a video: {error}");
+                learned.some().await;
+                let keys = learned.take();
+                // The last ones may not be written yet. Taking the lock waits for that.
+                drop(revisions.deps.store.changing());
+                for key in keys {
+                    if let Ok(manifest) = Cid::from_bytes(&key)
+                        && let Err(error) = revisions.note_revision(manifest).await
+                    {
+                        tracing::error!("could not process the new revision of a video: {error}");
+                    }
+                    yield_now().await;
                 }
             }
         });
     }
 
     async fn note_revision(&self, manifest: Cid) -> Result<(), StoreError> {
-        // The message arrives while the database is still being written. Taking the lock waits for that.
-        drop(self.deps.store.changing());
         let Some(made) = self.deps.catalogue.captures.manifest(&manifest)? else { return Ok(()) };
         let grew_here = self.deps.in_progress.elsewhere(&made.capture).is_some();
         self.deps.in_progress.end(&made.capture);
@@ -101,10 +107,12 @@ impl Revisions {
 
     /// Counts manifests that were not counted yet, for example after the database was rebuilt.
     async fn count_uncounted(&self) -> Result<(), StoreError> {
-        for (key, _) in self.deps.store.scan(&MANIFESTS, b"", None, usize::MAX)? {
-            let Ok(manifest) = Cid::from_bytes(&key) else { continue };
-            if self.deps.store.get(&HOLDINGS, &key)?.is_none() && self.deps.blobs.has(&manifest) {
-                self.note_revision(manifest).await?;
+        for page in self.deps.store.pages(&MANIFESTS, b"", PAGE) {
+            for (key, _) in page? {
+                let Ok(manifest) = Cid::from_bytes(&key) else { continue };
+                if self.deps.store.get(&HOLDINGS, &key)?.is_none() && self.deps.blobs.has(&manifest) {
+                    self.note_revision(manifest).await?;
+                }
             }
         }
         Ok(())
