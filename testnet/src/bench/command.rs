@@ -64,7 +64,7 @@ pub(super) enum Bench {
     Cost(cost::CostOptions),
     /// Copying and watching over home connections, compared with plain TCP and Syncthing; needs root
     Lines(lines::LinesOptions),
-    /// Download of another node's feed, compared with hashing, one signature per batch and writing to disk
+    /// A node that joins a large group, compared with hashing its entries and writing them to disk
     Sync(sync::SyncOptions),
 }
 

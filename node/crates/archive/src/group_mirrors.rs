@@ -260,6 +260,9 @@ fn each_copy(
     if matches!(scope, Scope::All) {
         return pages.try_for_each(|page| page?.into_iter().try_for_each(|(_, copy)| visit_published(copy)));
     }
+    if catalogue.store.scan(&ADOPTIONS, ADOPTIONS_PREFIX, None, 1)?.is_empty() {
+        return Ok(());
+    }
     scope.each(catalogue, &mut |video| {
         for (capture, row) in catalogue.captures.of(&video)? {
             let copy =

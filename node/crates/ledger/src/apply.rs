@@ -291,11 +291,7 @@ impl Catalogue {
         if wanted.is_empty() || wanted.contains(&entry.group) {
             self.close(tx, &JobKey::Capture { video: body.video.clone() })?;
         }
-        // An error only means that there are no receivers.
-        let _ = self.new_manifests.send(body.manifest);
-        if let Some(shown) = changed.filter(|shown| *shown != body.manifest) {
-            let _ = self.new_manifests.send(shown);
-        }
+        self.new_manifests.put_back(changed.iter().chain([&body.manifest]).map(Cid::to_bytes).collect());
         Ok(())
     }
 

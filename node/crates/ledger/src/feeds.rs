@@ -93,6 +93,7 @@ pub struct Feeds {
     name: Arc<str>,
     moved: watch::Sender<()>,
     applied: broadcast::Sender<AppliedEntry>,
+    moderated: broadcast::Sender<AppliedEntry>,
     /// Own feeds of which other nodes may have later entries, because none was asked since the start.
     doubts: watch::Sender<BTreeMap<GroupId, Doubt>>,
     run_record: Arc<parking_lot::Mutex<Option<RunRecord>>>,
@@ -168,6 +169,7 @@ impl Feeds {
             name: node_name.into(),
             moved: watch::Sender::new(()),
             applied: broadcast::Sender::new(APPLIED),
+            moderated: broadcast::Sender::new(APPLIED),
             doubts: watch::Sender::new(doubts),
             run_record: Arc::default(),
             accepting: Arc::default(),
@@ -251,6 +253,20 @@ impl Feeds {
     #[must_use]
     pub fn applied(&self) -> broadcast::Receiver<AppliedEntry> {
         self.applied.subscribe()
+    }
+
+    /// The same for verdicts, blocks and measures. Missing one costs a pass over all videos, so other entries must not displace them.
+    #[must_use]
+    pub fn moderated(&self) -> broadcast::Receiver<AppliedEntry> {
+        self.moderated.subscribe()
+    }
+
+    /// An error of a channel only means that it has no receivers.
+    fn send_applied(&self, entry: AppliedEntry) {
+        if matches!(*entry.body, Body::Verdict(_) | Body::Block(_) | Body::Measure(_)) {
+            let _ = self.moderated.send(entry.clone());
+        }
+        let _ = self.applied.send(entry);
     }
 
     /// Writes an entry to each of these groups, together with the changes that `with` adds to the transaction. Everything is
@@ -341,8 +357,7 @@ impl Feeds {
         let body = Arc::new(body);
         let node = self.key.node_id();
         for group in groups {
-            // An error only means that there are no receivers.
-            let _ = self.applied.send(AppliedEntry { group: *group, node, body: Arc::clone(&body) });
+            self.send_applied(AppliedEntry { group: *group, node, body: Arc::clone(&body) });
         }
         Ok(entries.into_iter().next())
     }

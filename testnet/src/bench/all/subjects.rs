@@ -324,15 +324,16 @@ const EXCHANGE: Subject = Subject {
 const SYNC: Subject = Subject {
     name: "sync",
     needs: &[],
-    runs: &[["sync", "sync --entries 2000"]],
+    runs: &[["sync", "sync --videos 300"]],
     has_one_round: false,
     tables: &[Table {
-        title: "Entries",
-        rows: &[("170,000", "0")],
+        title: "Videos",
+        rows: &[("200,000", "0")],
         columns: &[
-            column("Per second", "*.node_per_s", 0),
-            column("× the limit", "*.of_limit", 2).at_least(0.3),
-            column("Peak memory (MiB)", "*.peak_mb", 0).at_most(300.0),
+            column("Until all are found (s)", "*.seconds", 0),
+            column("Processor time per video (ms)", "*.cpu_ms_per_video", 2),
+            column("× the limit", "*.cpu_ratio", 0),
+            column("Peak memory (MiB)", "*.peak_mib", 0).at_most(300.0),
         ],
     }],
 };

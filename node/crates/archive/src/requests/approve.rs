@@ -246,7 +246,7 @@ impl Approver {
         tasks.spawn("approval-queues", self.queues.clone().follow());
         let approver = self.clone();
         tasks.spawn("approvals", async move {
-            let mut applied = approver.feeds.applied();
+            let mut applied = approver.feeds.moderated();
             let mut moved = approver.feeds.moved();
             // Starts at 0, so that the first pass also covers verdicts from just before a crash.
             let mut known = 0;

@@ -55,8 +55,13 @@ impl Survey<'_> {
                 videos.extend(id);
                 continue;
             };
-            let capture = captures.manifest(&cid)?.map_or(cid, |made| made.capture);
-            match captures.row(&capture)? {
+            let (mut capture, mut row) = (cid, captures.row(&cid)?);
+            if row.is_none()
+                && let Some(made) = captures.manifest(&cid)?
+            {
+                (capture, row) = (made.capture, captures.row(&made.capture)?);
+            }
+            match row {
                 Some(row) => videos.extend(self.concerns(&capture, &row).then_some(row.video)),
                 None => {
                     let name = self.catalogue.encrypted.name(&capture);

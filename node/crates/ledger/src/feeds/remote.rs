@@ -147,9 +147,7 @@ impl Feeds {
             curation::tag_edits::follow_reverts(&self.catalogue, &id.group, &applied)?;
             self.moved.send_replace(());
             for body in applied {
-                // An error only means that there are no receivers.
-                let _ =
-                    self.applied.send(AppliedEntry { group: id.group, node: id.node, body: Arc::new(body) });
+                self.send_applied(AppliedEntry { group: id.group, node: id.node, body: Arc::new(body) });
             }
             self.store.durable().await?;
             if changed && let Err(error) = self.keep_changes(&id.group).await {

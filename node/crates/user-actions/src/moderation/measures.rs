@@ -100,7 +100,7 @@ impl Measures {
             horahora_ledger::ratings::announcements::follow(self.feeds.clone(), self.catalogue.clone()),
         );
         let measures = self.clone();
-        let mut changes = self.feeds.applied();
+        let mut changes = self.feeds.moderated();
         let mut moved = self.feeds.moved();
         // Entries may have arrived since the catalogue was opened.
         moved.mark_changed();
