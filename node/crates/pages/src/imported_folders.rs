@@ -18,7 +18,7 @@ use horahora_web_services::{
 };
 use serde::Deserialize;
 
-use crate::{PageResult, redirect, redirect_audited};
+use crate::{PageResult, redirect_audited};
 
 pub(crate) const ADDRESS: &str = "/settings?section=storage#imported-folders";
 /// More names would make the page slow.
@@ -33,11 +33,8 @@ pub(crate) struct FolderForm {
 /// `POST /settings/folders`
 pub(crate) async fn change(folders: Service<Folders>, Form(form): Form<FolderForm>) -> PageResult {
     folders::change(&folders, &form.r#do, form.dir).await?;
-    if form.r#do == "scan" {
-        redirect(ADDRESS)
-    } else {
-        redirect_audited(ActionText::new(|| tr("did-folder")), ADDRESS)
-    }
+    let action = || if form.r#do == "scan" { tr("did-folder-scan") } else { tr("did-folder") };
+    redirect_audited(ActionText::new(action), ADDRESS)
 }
 
 /// The folders that need a decision come first.

@@ -402,35 +402,37 @@ impl Disk {
 
 impl std::error::Error for DiskFull {}
 
+impl DiskFull {
+    /// The message without its advice, which fits only work that the node repeats.
+    #[must_use]
+    pub fn cause(&self) -> String {
+        if self.is_missing {
+            return "The disk with this node's videos is missing.".to_owned();
+        }
+        let usage = if let Some(SpaceLimit { used, most }) = self.limit {
+            format!("The node uses {} of at most {} (total_gb).", size(used), size(most))
+        } else {
+            let (free, reserved) = (size(self.room.free), size(self.room.keep_free));
+            format!("The node's disk has only {free} free, and {reserved} are reserved (keep_free_mb).")
+        };
+        if self.wanted == 0 {
+            usage
+        } else {
+            [usage, format!("{} more are needed.", size(self.wanted))].join(" ")
+        }
+    }
+}
+
 impl fmt::Display for DiskFull {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.is_missing {
-            return write!(
-                f,
-                "The disk with this node's videos is missing. Mount it; the node then continues automatically."
-            );
-        }
-        let DiskSpace { free, keep_free, .. } = self.room;
-        if let Some(SpaceLimit { used, most }) = self.limit {
-            write!(f, "The node uses {} of at most {} (total_gb). ", size(used), size(most))?;
-            if self.wanted > 0 {
-                write!(f, "{} more are needed. ", size(self.wanted))?;
-            }
-            return write!(
-                f,
-                "Delete videos or raise the limit in the settings; the node then continues automatically."
-            );
-        }
-        write!(
-            f,
-            "The node's disk has only {} free, and {} are reserved (keep_free_mb). ",
-            size(free),
-            size(keep_free)
-        )?;
-        if self.wanted > 0 {
-            write!(f, "{} more are needed. ", size(self.wanted))?;
-        }
-        write!(f, "Free some space; the node then continues automatically.")
+        let advice = if self.is_missing {
+            "Mount it; the node then continues automatically."
+        } else if self.limit.is_some() {
+            "Delete videos or raise the limit in the settings; the node then continues automatically."
+        } else {
+            "Free some space; the node then continues automatically."
+        };
+        write!(f, "{} {advice}", self.cause())
     }
 }
 
@@ -506,6 +508,7 @@ mod tests {
             message.contains("at most 6.3 MB") && message.contains("Delete videos or raise the limit"),
             "{message}"
         );
+        assert!(refused.cause().ends_with("(total_gb). 3.1 MB more are needed."), "{message}");
         assert!(share.lacking(4 << 20) > 0 && share.room(0) == 0, "copies for groups make way");
         disk.set_limit(None);
         assert!(disk.check(3 << 20).is_ok() && share.room(0) > 6 << 20);

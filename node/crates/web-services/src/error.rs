@@ -16,7 +16,7 @@ use horahora_net::{AddressError, fetch::FetchError};
 use horahora_protocol::limits;
 use horahora_search::SearchError;
 use horahora_sources::{CookiesError, SourceError};
-use horahora_storage::{blobs::BlobError, db::StoreError};
+use horahora_storage::{blobs::BlobError, db::StoreError, tables::Code};
 use horahora_system::disk::is_full;
 use horahora_user_actions::{
     comments::CommunityError,
@@ -308,7 +308,11 @@ impl From<UploadError> for ApiError {
             UploadError::Large => (StatusCode::PAYLOAD_TOO_LARGE, "too-large"),
             // Clients retry after 409, and a retry would not help here.
             UploadError::Many => (StatusCode::FORBIDDEN, "too-many-uploads"),
-            UploadError::Full(_) => (StatusCode::INSUFFICIENT_STORAGE, "disk-full"),
+            UploadError::Full(full) => {
+                let advice = "Upload the file again when the node has disk space.";
+                let message = [full.cause().as_str(), advice].join(" ");
+                return Self::new(StatusCode::INSUFFICIENT_STORAGE, "disk-full", message);
+            }
             UploadError::Unknown => (StatusCode::NOT_FOUND, "unknown-upload"),
             UploadError::Offset(_) => (StatusCode::CONFLICT, "wrong-offset"),
             UploadError::Busy => (StatusCode::LOCKED, "upload-busy"),
@@ -358,7 +362,13 @@ impl From<RequestError> for ApiError {
             }
             RequestError::NotListed(_) => Self::bad("not-listed", error.to_string()),
             RequestError::Site(failure) => {
-                let text = reason_text(Some(failure.code), Some(&failure.reason)).unwrap_or_default();
+                // The usual texts of these failures announce a retry, which only jobs get.
+                let text: String = match failure.code {
+                    Code::NotYet => tr("site-not-yet").into(),
+                    Code::RateLimited => tr("site-limiting").into(),
+                    Code::Transient => tr("site-unreachable").into(),
+                    code => reason_text(Some(code), Some(&failure.reason)).unwrap_or_default(),
+                };
                 Self::new(StatusCode::BAD_GATEWAY, "site-failed", failure.reason).with_text(text)
             }
         }

@@ -127,8 +127,8 @@ impl Following {
         }
         // A date cannot tell which entries of a playlist are new, because people also add old videos.
         if !existing && !is_reused && is_arranged(link) {
-            let text = || tr("follow-whole-playlist");
-            return Err(ApiError::bad("unsupported-source", text()).with_text(text()));
+            let error = ApiError::bad("unsupported-source", tr("follow-whole-playlist"));
+            return Err(error.with_text(tr("follow-whole-playlist-form")));
         }
         let since = (!existing).then(clock::now);
         let change_options = |known: FilteredOptions| {
