@@ -70,12 +70,15 @@ const interrupt = (route) => (route.request().method() === "PATCH" ? route.abort
 await page.route("**/api/v1/uploads/*", interrupt);
 await openWithScript(page, at("/add?kind=files"));
 await Promise.all([page.waitForRequest((request) => request.method() === "PATCH"), page.setInputFiles("#uploading input[type=file]", diary)]);
+await page.selectOption("#upload-group", "me");
+const audiences = [await textOf(page, "#sending [data-audience]")];
 await openWithScript(page, at("/add?kind=files"));
 await page.unroute("**/api/v1/uploads/*", interrupt);
 await page.selectOption("#upload-group", "me");
 await page.setInputFiles("#uploading input[type=file]", diary);
 await page.waitForFunction(complete, 1);
+audiences.push(await textOf(page, "#sending [data-audience]"));
 const repeated = (await page.getAttribute("#sending h3 a", "href")).split("/").pop();
 
 const shots = await takeShots(page, options.shots, { add: at("/add?kind=files"), upload: at("/upload") });
-await finish({ sum, texts, titles, offsets, dropped, renamed, inside, repeated, shots });
+await finish({ sum, texts, titles, offsets, dropped, renamed, inside, repeated, audiences, shots });

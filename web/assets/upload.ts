@@ -28,7 +28,8 @@ let paused = false;
 export function add(panel: HTMLElement, chosen: Chosen[]): void {
   const list = panel.querySelector<HTMLElement>("#sending");
   if (!list) return;
-  const group = panel.querySelector<HTMLSelectElement>("#upload-group")?.value ?? "";
+  const audience = panel.querySelector<HTMLSelectElement>("#upload-group")?.selectedOptions[0];
+  const group = audience?.value ?? "";
   for (const { file, subtitles } of chosen) {
     const same = (one: Sending): boolean => one.file.name === file.name && one.file.size === file.size && one.file.lastModified === file.lastModified;
     // An upload gets its audience when it begins, so another choice needs a new upload.
@@ -37,6 +38,7 @@ export function add(panel: HTMLElement, chosen: Chosen[]): void {
     if (subtitles.length === 0 && files.some((one) => one.stand !== "refused" && same(one) && one.group === group)) continue;
     const row = newRow();
     if (!row) return;
+    if (audience) row.querySelector("[data-audience]")?.append(word("visibleTo", { audience: audience.text }));
     const sending = new Sending(file, subtitles, group, row);
     files.push(sending);
     list.append(row);
@@ -65,7 +67,8 @@ function show(): void {
   const hold = sum?.querySelector<HTMLButtonElement>("button");
   if (!sum || !bar || !count || !bytes || !hold) return;
   const sent = files.filter((one) => one.stand !== "refused");
-  const [here, total] = [sent.reduce((all, one) => all + one.sent, 0), sent.reduce((all, one) => all + one.file.size, 0)];  const fileCount = (some: Sending[]): number => some.reduce((all, one) => all + one.fileCount, 0);
+  const [here, total] = [sent.reduce((all, one) => all + one.sent, 0), sent.reduce((all, one) => all + one.file.size, 0)];
+  const fileCount = (some: Sending[]): number => some.reduce((all, one) => all + one.fileCount, 0);
   const refused = fileCount(files) - fileCount(sent);
   const done = word("filesDone", { done: fileCount(sent.filter((one) => one.stand === "done")), all: fileCount(files) });
   const said = refused > 0 ? `${done} ${word("filesRefused", { n: refused })}` : done;
@@ -196,6 +199,7 @@ class Sending {
     this.say(reason);
     this.row.classList.add("err");
     this.part("progress").remove();
+    this.part("[data-audience]").remove();
     const state = document.createElement("span");
     state.className = "state bad";
     state.textContent = word("fileRefused");

@@ -37,6 +37,8 @@ pub struct UploadRow {
     pub when: String,
     /// `4.1 MB`
     pub size: String,
+    /// The name of the video's audience. `None` if the file does not become a video.
+    pub audience: Option<String>,
     /// 0 to 1 during the upload.
     pub progress: Option<f64>,
     /// Whether the title is missing.

@@ -12,13 +12,16 @@ use futures::stream;
 use horahora_accounts::{Accounts, Rank};
 use horahora_archive::audience::{Audience, FileAudience};
 use horahora_import_readers::is_sidecar;
+use horahora_ledger::groups::Groups;
 use horahora_storage::tables::UploadStatus;
 use horahora_system::disk::size;
 use horahora_user_actions::{
-    services::visibility::Viewer,
+    services::{video_records::VideoRecords, visibility::Viewer},
     uploads::{PICTURE_BYTES, SUBTITLES_BYTES, Upload, UploadError, Uploads, subtitles_owner},
 };
-use horahora_web::{GroupChoice, StateView, UploadForm, UploadPage, UploadRow, tr, upload, upload_live};
+use horahora_web::{
+    GroupChoice, StateView, Text, UploadForm, UploadPage, UploadRow, tr, upload, upload_live,
+};
 use horahora_web_services::{
     Service,
     error::ApiError,
@@ -38,7 +41,11 @@ use horahora_web_services::{
 use serde::Deserialize;
 
 use crate::{
-    PageOptions, PageResult, extract::Visit, redirect, sharing::choices, show, show_error, watch_path,
+    PageOptions, PageResult,
+    extract::Visit,
+    redirect,
+    sharing::{choices, private_audience},
+    show, show_error, watch_path,
 };
 
 /// Maximum size of a text field, in bytes.
@@ -249,8 +256,10 @@ horahora_web_services::services! {
     /// Fills the page with a user's uploads.
     pub(crate) struct UploadList {
         auth: Service<Auth>,
+        groups: Service<Groups>,
         uploads: Service<Uploads>,
         user_uploads: Service<UserUploads>,
+        video_records: Service<VideoRecords>,
         videos: Service<Videos>,
         frames: Frames,
     }
@@ -258,15 +267,24 @@ horahora_web_services::services! {
 
 fn upload_page(services: &UploadList, headers: &HeaderMap) -> Result<UploadPage, ApiError> {
     let viewer = services.auth.viewer(headers);
-    Ok(UploadPage {
-        rows: services
-            .user_uploads
-            .own(&services.auth.who(headers))?
-            .iter()
-            .map(|one| upload_row(&services.uploads, &services.videos, viewer, one))
-            .collect(),
-        frame: page_frame(&services.frames, headers),
-        error: None,
+    let mut rows = Vec::new();
+    for upload in &services.user_uploads.own(&services.auth.who(headers))? {
+        let audience = audience_of(services, viewer, upload)?.map(String::from);
+        rows.push(UploadRow { audience, ..upload_row(&services.uploads, &services.videos, viewer, upload) });
+    }
+    Ok(UploadPage { rows, frame: page_frame(&services.frames, headers), error: None })
+}
+
+/// The video counts as soon as it exists, because a file that was archived before can keep another audience than the chosen one.
+fn audience_of(services: &UploadList, viewer: Viewer, upload: &Upload) -> Result<Option<Text>, ApiError> {
+    Ok(match &upload.row.stand {
+        UploadStatus::Open | UploadStatus::Approved => services.user_uploads.planned_audience(upload),
+        UploadStatus::Taken(id) => {
+            let Ok(video) = services.videos.get(viewer, id.as_str()) else { return Ok(None) };
+            let private = private_audience(&services.groups, &services.video_records, &video)?;
+            Some(private.unwrap_or_else(|| tr("audience-public")))
+        }
+        UploadStatus::Refused(_) | UploadStatus::Failed(_) => None,
     })
 }
 
@@ -353,6 +371,7 @@ pub(crate) fn upload_row(uploads: &Uploads, videos: &Videos, viewer: Viewer, one
             .candidate
             .as_ref()
             .map(|candidate| (candidate.video.to_string(), case_path(&candidate.group, &candidate.video))),
+        audience: None,
         moves,
         edits,
         href,

@@ -431,6 +431,8 @@ mod clients {
         assert!(inside.iter().any(|text| text.contains("import of the folder")), "{inside:?}");
         let repeated = format!("/api/v1/videos/{}", seen["repeated"].as_str().unwrap());
         assert_eq!(node.get_as_admin(&repeated).await.unwrap()["visibility"], "me");
+        let audiences = json!(["Visible to: Household (new videos only)", "Visible to: Only me"]);
+        assert_eq!(seen["audiences"], audiences, "a running upload keeps its audience");
         assert_usable(&seen);
     }
 }

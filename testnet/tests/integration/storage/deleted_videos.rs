@@ -7,11 +7,16 @@ use horahora_testnet::{
     cluster::{Node, fixture, samples},
     stored::{files_in, until_idle},
 };
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::support::{
-    browser::assert_pages_are_usable, client::Browser, groups::home_node, html::until_page_shows,
-    imports::write_audio_folder, uploads::upload_named,
+    browser::assert_pages_are_usable,
+    client::Browser,
+    groups::home_node,
+    html::{ReadHtml, until_page_shows},
+    imports::write_audio_folder,
+    uploads::upload_named,
 };
 
 async fn video(node: &Node, id: &str) -> Value {
@@ -52,7 +57,12 @@ async fn a_deleted_import_frees_no_file_in_place_and_is_counted_as_deleted() {
     let dialog =
         until_page_shows(&node, "/watch/niconico:sm1", &["is used in place, and stays in its folder"]).await;
     assert!(!dialog.contains("Its disk space becomes free") && !dialog.contains("Delete the last copy"));
+    let ada = Browser::invited(&node, "ada", "viewer").await;
+    let position = json!({ "position_ms": 40_000, "duration_ms": 100_000 });
+    ada.send(Method::PUT, "/api/v1/account/progress/niconico%3Asm1", &position).await;
+    assert!(ada.get("/").await.html().await.contains("id=\"continue\""));
     delete_as_announced(&node, "niconico:sm1").await;
+    assert!(!ada.get("/").await.html().await.contains("id=\"continue\""));
     assert_eq!(files_in(dir.path()), files);
 
     let request = node.get_as_admin("/api/v1/requests").await.unwrap()["items"][0].take();
@@ -92,7 +102,7 @@ async fn a_deleted_download_and_upload_are_called_deleted_until_they_return() {
     }
     let song = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
     let path = upload_named(&Browser::admin(&node).await, ("song.m4a", "Song"), "private", &song).await;
-    until_page_shows(&node, "/upload", &[">Complete<"]).await;
+    until_page_shows(&node, "/upload", &[">Complete<", "Visible to: Household<"]).await;
     until_idle(&node).await.unwrap();
     let uploaded = node.get_as_admin(&path).await.unwrap()["video"].as_str().unwrap().to_owned();
     let inspect = ["inspect", &link("fxt1")];

@@ -12,7 +12,7 @@ use horahora_user_actions::{
     services::names::UNNAMED,
     uploads::{Sender, Upload, UploadError, Uploads},
 };
-use horahora_web::tr;
+use horahora_web::{Text, tr};
 
 use crate::{
     auth::audit::{ActionText, why},
@@ -73,6 +73,16 @@ impl UserUploads {
             has_default_audience: !choice.is_named,
             ..metadata
         })
+    }
+
+    /// The audience that an upload gets once it is archived. `None` while it has no details.
+    pub fn planned_audience(&self, upload: &Upload) -> Option<Text> {
+        let details = upload.row.words.as_ref()?;
+        Some(self.file_audiences.label(match details.group {
+            _ if details.only_me => FileAudience::OnlyMe,
+            Some(group) => self.audience.of_group(group),
+            None => FileAudience::Unchosen,
+        }))
     }
 
     /// Sets the details of an upload. If its first ones name no audience, the one that was named at its start applies.
