@@ -99,6 +99,8 @@ pub struct RequestRow {
     pub deleted: u64,
     pub running: u64,
     pub failed: u64,
+    /// Number of videos that are left out on purpose, for example by a block.
+    pub skipped: u64,
     pub waiting: u64,
     /// 0 to 1.
     pub progress: f64,
@@ -150,7 +152,7 @@ impl RequestRow {
     /// Segments of the progress bar. Empty for a single video, which has a simple bar.
     pub(crate) fn parts(&self) -> Vec<Part> {
         if self.videos() > 1 {
-            bar::parts([self.done, self.running, self.failed, self.waiting, self.deleted])
+            bar::parts([self.done, self.running, self.failed, self.waiting, self.deleted, self.skipped])
         } else {
             Vec::new()
         }
@@ -158,7 +160,7 @@ impl RequestRow {
 
     /// Progress of a single video while it is being archived.
     pub(crate) fn single(&self) -> Option<f64> {
-        let moves = self.running > 0 || (self.progress > 0.0 && self.failed == 0 && self.done == 0);
+        let moves = self.running > 0 || (self.progress > 0.0 && self.failed + self.skipped + self.done == 0);
         (self.videos() <= 1 && moves && self.progress < 1.0).then_some(self.progress)
     }
 
@@ -188,6 +190,6 @@ impl RequestRow {
     }
 
     fn videos(&self) -> u64 {
-        self.done + self.deleted + self.running + self.failed + self.waiting
+        self.done + self.deleted + self.running + self.failed + self.skipped + self.waiting
     }
 }

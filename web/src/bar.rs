@@ -15,14 +15,15 @@ pub(crate) struct Part {
     pub(crate) width: String,
 }
 
-/// The segments for done, running, failed, waiting and deleted videos.
-pub(crate) fn parts([done, running, failed, waiting, deleted]: [u64; 5]) -> Vec<Part> {
+/// The segments for done, running, failed, waiting, deleted and skipped videos.
+pub(crate) fn parts([done, running, failed, waiting, deleted, skipped]: [u64; 6]) -> Vec<Part> {
     let all = [
         ("b-done", tr("bar-done"), done),
         ("b-run", tr("bar-running"), running),
         ("b-fail", tr("bar-failed"), failed),
         ("b-wait", tr("bar-waiting"), waiting),
         ("b-deleted", tr("bar-deleted"), deleted),
+        ("b-deleted", tr("bar-skipped"), skipped),
     ];
     let total: f64 = all.iter().map(|(.., n)| *n as f64).sum();
     let seen: Vec<_> = all.into_iter().filter(|(.., n)| *n > 0).collect();
@@ -73,16 +74,16 @@ mod tests {
 
     #[test]
     fn empty_segments_are_left_out() {
-        let parts = parts([34, 0, 2, 0, 0]);
-        assert_eq!(parts.iter().map(|p| p.word.as_str()).collect::<Vec<_>>(), ["done", "failed"]);
-        assert_eq!(spoken(&parts), "34 done, 2 failed");
-        assert!(super::parts([0; 5]).is_empty());
+        let parts = parts([34, 0, 2, 0, 0, 1]);
+        assert_eq!(parts.iter().map(|p| p.word.as_str()).collect::<Vec<_>>(), ["done", "failed", "skipped"]);
+        assert_eq!(spoken(&parts), "34 done, 2 failed, 1 skipped");
+        assert!(super::parts([0; 6]).is_empty());
     }
 
     #[test]
     fn small_segments_are_visible_and_the_bar_is_full() {
         for (a, b, c, d) in [(4_102, 2, 9, 14_118), (1, 1, 1, 1_000_000), (1, 0, 0, 0), (0, 1, 0, 170)] {
-            let parts = parts([a, b, c, d, 0]);
+            let parts = parts([a, b, c, d, 0, 0]);
             let widths = widths(&parts);
             assert!(widths.iter().all(|w| *w >= MIN_PERCENT), "{widths:?}");
             let sum: f64 = widths.iter().sum();

@@ -16,6 +16,11 @@ pub(super) fn deleted(videos: u64) -> String {
     if videos == 0 { String::new() } else { format!("{videos} deleted, ") }
 }
 
+/// The same for the videos that are left out on purpose.
+pub(super) fn skipped(videos: u64) -> String {
+    if videos == 0 { String::new() } else { format!("{videos} skipped, ") }
+}
+
 /// The kind of a job.
 pub(super) fn job(kind: &str) -> &str {
     match kind {

@@ -260,12 +260,13 @@ fn show(global: &Global, ids: &Ids<'_>, all: &[Typed<Request>]) {
             labels::one_line(title)
         ));
         print(format_args!(
-            "{:<14} {} of {} done, {}{} failed, {} waiting  {}",
+            "{:<14} {} of {} done, {}{}{} failed, {} waiting  {}",
             "",
             request.counts.archived(),
             request.count + request.import.map_or(0, |left| left.listed),
             labels::deleted(request.counts.deleted),
-            request.counts.failed,
+            labels::skipped(request.counts.skipped),
+            request.counts.failures(),
             request.counts.waiting + request.counts.running,
             request.reason.as_deref().unwrap_or_default(),
         ));

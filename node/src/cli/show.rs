@@ -57,7 +57,7 @@ const INCOMPLETE_LIST: &str = "The list is incomplete";
 pub(super) fn state_of(request: &Request) -> String {
     // An import that lacks a file is never done, so its remaining entries are only notes.
     let has_gaps =
-        request.counts.failed > 0 || (request.left_out.is_some() && !request.url.starts_with("file:"));
+        request.counts.failures() > 0 || (request.left_out.is_some() && !request.url.starts_with("file:"));
     match request.state {
         _ if request.deleted => "deleted".to_owned(),
         State::Done if has_gaps => "incomplete".to_owned(),

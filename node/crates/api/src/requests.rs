@@ -236,6 +236,7 @@ impl From<RequestView> for types::requests::Request {
                 deleted: counts.deleted,
                 running: counts.running,
                 failed: counts.failed,
+                skipped: counts.skipped,
                 waiting: counts.waiting,
             },
             filtered: view.filtered,

@@ -76,7 +76,7 @@ pub(super) fn request_view(
     let paused = request.stand == RequestStatus::Paused;
     let missing = missing(&services.visibility, request, viewer, named)?;
     let left_out = request.left_out.as_ref();
-    let lacks = missing.count > 0 || left_out.is_some_and(|left| !left_out::has_only_notes(left));
+    let lacks = missing.count > 0 || request.has_gaps();
     let status = match request.state {
         _ if paused => StateView::of("paused"),
         _ if request.is_deleted() => StateView::of("deleted"),
@@ -116,7 +116,8 @@ pub(super) fn request_view(
         done: request.counts.archived(),
         deleted: request.counts.deleted,
         running: request.counts.running,
-        failed: request.counts.failed,
+        failed: request.counts.failures(),
+        skipped: request.counts.skipped,
         waiting: request.counts.waiting,
         progress: request.progress,
         completeness: match request.import {
@@ -134,7 +135,7 @@ pub(super) fn request_view(
         retry: !paused
             && ((request.state.ended() && request.state != JobState::Done)
                 || (request.state == JobState::Waiting && request.code != Some(Code::Approval))
-                || (request.state == JobState::Done && request.counts.failed > 0)),
+                || (request.state == JobState::Done && lacks)),
     })
 }
 

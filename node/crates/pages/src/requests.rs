@@ -228,25 +228,21 @@ pub(super) fn missing(
     viewer: Viewer,
     named: usize,
 ) -> Result<Missing, ApiError> {
-    let mut missing = Missing { count: request.counts.failed, ..Missing::default() };
-    if missing.count == 0 || request.count < 2 {
+    if request.counts.failed == 0 || request.count < 2 {
         return Ok(Missing::default());
     }
-    for video in &visibility.videos(viewer, &request.failed_videos)? {
-        if video.code.is_some_and(Code::is_left_out) {
-            missing.skipped += 1;
-        } else if missing.first.len() < named {
-            missing.first.push(MissingVideo {
-                title: if video.title.is_empty() { video.id.to_string() } else { video.title.clone() },
-                href: watch_path(video),
-                why: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
-                details: reason_details(video.code, video.reason.as_ref()),
-                step: next_step(video.code, viewer, &request.id),
-            });
-        }
-    }
-    missing.count = missing.count.saturating_sub(missing.skipped);
-    Ok(missing)
+    let line = |video: &VisibleVideo| MissingVideo {
+        title: if video.title.is_empty() { video.id.to_string() } else { video.title.clone() },
+        href: watch_path(video),
+        why: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
+        details: reason_details(video.code, video.reason.as_ref()),
+        step: next_step(video.code, viewer, &request.id),
+    };
+    Ok(Missing {
+        first: visibility.videos(viewer, &request.failed_videos)?.iter().take(named).map(line).collect(),
+        count: request.counts.failures(),
+        skipped: request.counts.skipped,
+    })
 }
 
 /// Link to what helps against a failure, if this viewer can do it. The text of a failure names the other ways.

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
-    html::ReadHtml,
+    html::{ReadHtml, until_page_shows},
     storage::blob_path,
     youtube::{Setup, missing_parts},
 };
@@ -88,6 +88,19 @@ async fn a_site_that_cuts_and_blocks_leaves_named_gaps_until_it_gives_everything
     (1..=VIDEOS).for_each(|number| fixture.set_error(&format!("fxt{number}"), None));
     skip_to(&mut node, 4).await;
     assert_eq!(until_counts(&node, id, VIDEOS, 0).await["left_out"], Value::Null);
+}
+
+#[tokio::test]
+async fn a_short_download_is_a_problem_until_a_retry_completes_it() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    fixture.cut_media("fxt1", true);
+    let id = node.request(&link(&fixture, "watch/fxt1")).await.unwrap();
+    until_page_shows(&node, "/downloads?filter=failed", &[id.as_str(), ">Incomplete<", "value=\"retry\""])
+        .await;
+    fixture.cut_media("fxt1", false);
+    Browser::admin(&node).await.form(&format!("/archive/{id}"), &[("do", "retry")]).await;
+    until_page_shows(&node, "/downloads?filter=done", &[id.as_str(), ">Complete<"]).await;
 }
 
 #[tokio::test]

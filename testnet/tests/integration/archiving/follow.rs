@@ -8,7 +8,7 @@ use crate::support::{
     browser::{login_link, run_browser_script},
     client::Browser,
     groups::{GROUP, form_group, set_copies},
-    html::{Html, ReadHtml},
+    html::{Html, ReadHtml, until_page_shows},
     sites::{node_with_check_interval, request_status},
 };
 
@@ -82,7 +82,7 @@ async fn old_videos_of_a_followed_creator_are_not_opened_and_are_no_failures() {
         let request = node.settled(made["id"].as_str().unwrap(), &["done"]).await.unwrap();
         assert_eq!(
             request["counts"],
-            json!({ "done": 0, "running": 0, "failed": 0, "waiting": 0, "deleted": 0 }),
+            json!({ "done": 0, "running": 0, "failed": 0, "skipped": 0, "waiting": 0, "deleted": 0 }),
             "{request}"
         );
         assert_eq!(request["count"] == 0, url != undated, "{request}");
@@ -103,6 +103,7 @@ async fn every_member_checks_a_subscription_that_has_no_videos_yet() {
         };
         node.until("a check is planned", is_followed).await.unwrap();
     }
+    until_page_shows(&nodes[0], "/downloads", &["The subscription has no videos yet."]).await;
 }
 
 #[tokio::test]

@@ -71,6 +71,8 @@ async fn request_options_filter_videos_and_skipped_ones_show_the_reason() {
     let ended = node.settled(&large, &["refused", "done"]).await.unwrap();
     let stands = (ended["state"].as_str(), ended["code"].as_str());
     assert_eq!(stands, (Some("refused"), Some("unwanted")), "{ended}");
+    let listed = String::from_utf8(node.cli(&["downloads"]).await.unwrap().stdout).unwrap();
+    assert!(listed.contains("0 of 1 done, 1 skipped, 0 failed"), "{listed}");
     // The size of a stream is not known in advance. The download stops at the limit, and the video does not count as lost.
     let stream = ask(&node, "https://www.nicovideo.jp/watch/sm16", &json!({ "max_bytes": 1000 })).await;
     let ended = node.settled(&stream, &["refused", "done", "gone", "failed"]).await.unwrap();

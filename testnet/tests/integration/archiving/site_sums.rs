@@ -266,7 +266,7 @@ async fn an_ended_session_costs_no_video_and_new_cookies_end_the_block() {
         let reason = request["reason"].as_str().unwrap_or_default();
         Ok(sites.to_string().contains("were withdrawn by the site")
             && request["counts"]
-                == json!({ "done": 0, "running": 0, "failed": 0, "waiting": 2, "deleted": 0 })
+                == json!({ "done": 0, "running": 0, "failed": 0, "skipped": 0, "waiting": 2, "deleted": 0 })
             && reason.contains("has ended the session"))
     };
     node.until("the site is paused, and names the cookies", is_blocked).await.unwrap();

@@ -170,6 +170,8 @@ pub struct Counts {
     pub deleted: u64,
     pub running: u64,
     pub failed: u64,
+    #[serde(default)]
+    pub skipped: u64,
     pub waiting: u64,
 }
 
@@ -178,6 +180,12 @@ impl Counts {
     #[must_use]
     pub fn archived(&self) -> u64 {
         self.done.saturating_sub(self.deleted)
+    }
+
+    /// Number of the videos that are wanted and could not be archived.
+    #[must_use]
+    pub fn failures(&self) -> u64 {
+        self.failed.saturating_sub(self.skipped)
     }
 }
 

@@ -1,10 +1,13 @@
 //! Repeats a request for a user: retries its failed videos, and lists its source again.
 
-use horahora_ledger::apply::requests::{is_local, list_job, videos_of};
-use horahora_protocol::{request::RequestStatus, step_limit::StepLimit};
+use horahora_ledger::{
+    apply::requests::{is_local, list_job, videos_of},
+    missing_parts::{self, is_too_short},
+};
+use horahora_protocol::{VideoId, request::RequestStatus, step_limit::StepLimit};
 use horahora_storage::{
     db::StoreError,
-    tables::{Code, JobKey, REQUEST_VIDEOS, RequestRow, State},
+    tables::{Code, JobKey, REQUEST_VIDEOS, RequestRow, State, VIDEOS},
 };
 
 use super::{
@@ -48,8 +51,22 @@ impl Requests {
         }
         if cause == Cause::Retry && view.options.media && !is_local(&row.url) {
             for page in self.store.pages(&REQUEST_VIDEOS, &row.id.to_bytes(), PAGE.get()) {
-                self.jobs
-                    .download_missing_media(&Vec::from_iter(page?.into_iter().map(|(_, video)| video)))?;
+                let videos: Vec<_> = page?.into_iter().map(|(_, video)| video).collect();
+                self.jobs.download_missing_media(&videos)?;
+                if view.has_gaps() {
+                    self.retry_short_videos(&videos)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn retry_short_videos(&self, videos: &[VideoId]) -> Result<(), StoreError> {
+        for id in videos {
+            if let Some(video) = self.store.get(&VIDEOS, id.as_str().as_bytes())?
+                && missing_parts::of_video(&self.store, &video, &self.feeds.me())?.iter().any(is_too_short)
+            {
+                self.jobs.look_again(&video)?;
             }
         }
         Ok(())

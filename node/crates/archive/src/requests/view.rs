@@ -65,6 +65,10 @@ const GONE_WITH_DETAILS: &str =
     "Only the details of this video are archived. Its site no longer has the video.";
 const WANTS_NO_MEDIA: &str = "This download archives only details and comments. To get the videos too, edit it, or ask the member that added it.";
 
+const NO_VIDEOS: &str = "The source has no videos that match the options of this request.";
+const NO_NEW_VIDEOS: &str =
+    "The subscription has no videos yet. New ones that match its options are archived automatically.";
+
 const REJECTED: &str = "The group has rejected some of these videos, so they stay in the household. Their pages show the reason.";
 const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
 const NOT_SHARED: &str = "The group lacks videos that this node has for a narrower audience. To share one, use its page, or run `horahora audience VIDEO --group NAME`.";
@@ -126,12 +130,15 @@ pub struct RequestView {
     /// Whether the state and the reason are those of the source instead of its videos.
     #[serde(skip)]
     pub is_about_source: bool,
-    /// The first 1,000 videos that ended without success. It includes those that a viewer may not see.
+    /// The first 1,000 videos that could not be archived. It includes those that a viewer may not see.
     #[serde(skip)]
     pub failed_videos: Vec<VideoId>,
     /// Whether a member has withdrawn one of its videos. The rows of the videos do not show that.
     #[serde(skip)]
     pub has_withdrawn: bool,
+    /// Whether a retry or an action can help one of the videos that could not be archived.
+    #[serde(skip)]
+    pub has_curable_failure: bool,
 }
 
 impl RequestView {
@@ -140,6 +147,12 @@ impl RequestView {
     pub fn is_deleted(&self) -> bool {
         let Counts { done, deleted, failed, .. } = self.counts;
         self.state == State::Done && deleted > 0 && deleted == done + failed && self.next_check_at.is_none()
+    }
+
+    /// Whether the source offers more than the videos of the request, such as the rest of a list or the end of a video.
+    #[must_use]
+    pub fn has_gaps(&self) -> bool {
+        self.left_out.as_ref().is_some_and(|left| !left_out::has_only_notes(left))
     }
 
     #[must_use]
@@ -159,6 +172,8 @@ pub struct Counts {
     pub running: u64,
     /// Ended without success.
     pub failed: u64,
+    /// Those of the failed videos that are left out on purpose, for example by a block.
+    pub skipped: u64,
     /// Not started yet, or waiting for a retry.
     pub waiting: u64,
 }
@@ -168,6 +183,12 @@ impl Counts {
     #[must_use]
     pub fn archived(&self) -> u64 {
         self.done - self.deleted
+    }
+
+    /// Number of the videos that are wanted and could not be archived.
+    #[must_use]
+    pub fn failures(&self) -> u64 {
+        self.failed - self.skipped
     }
 }
 
@@ -261,6 +282,7 @@ impl Views {
             is_about_source: false,
             failed_videos: Vec::new(),
             has_withdrawn: false,
+            has_curable_failure: false,
             options,
             filters,
             filtered: 0,
@@ -305,22 +327,11 @@ impl Views {
             show_move(&mut view);
         } else if row.count == 0 {
             (view.state, view.progress) = (State::Done, 1.0);
-            view.reason = Some("The source has no videos that match the options of this request.".to_owned());
+            view.reason =
+                Some(if view.next_check_at.is_some() { NO_NEW_VIDEOS } else { NO_VIDEOS }.to_owned());
         }
-        let left = self.gaps(&mut view, row, short)?;
-        if view.state == State::Done {
-            if let Some(left) = left.as_ref().and_then(left_out::summary) {
-                view.reason =
-                    Some([view.reason.take().unwrap_or_default(), left].join(" ").trim().to_owned());
-            }
-            // A video that a site lost may be gone for good. Missing files of a folder can be repaired and imported
-            // again.
-            let lacks_files = left.as_ref().is_some_and(|left| !left_out::has_only_notes(left));
-            if is_local(&row.url) && (lacks_files || view.counts.failed > 0) {
-                view.state = State::NeedsOperator;
-            }
-        }
-        view.left_out = left;
+        view.left_out = self.gaps(&mut view, row, short)?;
+        show_gaps(&mut view, row);
         if offer == Some(REJECTED) {
             view.reason =
                 Some(view.reason.take().map_or(REJECTED.to_owned(), |first| format!("{first} {REJECTED}")));
@@ -663,6 +674,7 @@ fn is_reusable([counted, count]: [u64; 2], is_fresh: impl FnOnce() -> bool, reus
 struct Sum {
     failed_videos: Vec<VideoId>,
     has_withdrawn: bool,
+    has_curable_failure: bool,
     counts: Counts,
     completeness: Completeness,
     /// Number of the videos that are shorter than their site announces.
@@ -708,7 +720,10 @@ impl Sum {
             State::Queued | State::Waiting => self.counts.waiting += 1,
             State::NeedsOperator | State::Failed | State::Gone | State::Refused => {
                 self.counts.failed += 1;
-                if self.failed_videos.len() < MAX_IDS {
+                let is_skipped = video.code.is_some_and(Code::is_left_out);
+                self.counts.skipped += u64::from(is_skipped);
+                self.has_curable_failure |= !is_skipped && video.state != State::Gone;
+                if !is_skipped && self.failed_videos.len() < MAX_IDS {
                     self.failed_videos.push(video.id.clone());
                 }
             }
@@ -719,6 +734,7 @@ impl Sum {
     /// Sets the state of the request. With one video, it is the state of that video. With several, it is the first one in
     /// `order` that a video has.
     fn write_to(self, view: &mut RequestView) {
+        view.has_curable_failure = self.has_curable_failure;
         let Self { counts, videos, progress, first, failed_videos, has_withdrawn, filtered, .. } = self;
         view.filtered = filtered;
         view.has_withdrawn = has_withdrawn;
@@ -745,7 +761,7 @@ impl Sum {
             State::Gone,
             State::Refused,
         ];
-        let Counts { done, running, failed, waiting, .. } = counts;
+        let (Counts { done, running, waiting, .. }, failed) = (counts, counts.failures());
         if running + waiting == 0 && (done > 0 || (videos > 0 && first.is_empty())) {
             view.state = State::Done;
             view.reason = (failed > 0).then(|| format!("{failed} of {videos} videos could not be archived."));
@@ -756,6 +772,20 @@ impl Sum {
                 view.state = State::Running;
             }
         }
+    }
+}
+
+/// Names the gaps of a request that is otherwise done.
+fn show_gaps(view: &mut RequestView, row: &RequestRow) {
+    if view.state != State::Done {
+        return;
+    }
+    if let Some(left) = view.left_out.as_ref().and_then(left_out::summary) {
+        view.reason = Some([view.reason.take().unwrap_or_default(), left].join(" ").trim().to_owned());
+    }
+    // A video that a site lost may be gone for good. Missing files of a folder can be repaired and imported again.
+    if is_local(&row.url) && (view.has_gaps() || view.counts.failed > 0) {
+        view.state = State::NeedsOperator;
     }
 }
 

@@ -95,7 +95,7 @@ fn download(services: &Outcomes, viewer: Viewer, id: &str, links: usize) -> Resu
         let counts = tr("adding-counts")
             .with("done", request.counts.archived())
             .with("all", request.count)
-            .with("failed", request.counts.failed);
+            .with("failed", request.counts.failures());
         lines.push(counts.into());
         let deleted = request.counts.deleted;
         lines.extend((deleted > 0).then(|| tr("count-deleted").with("n", deleted).into()));

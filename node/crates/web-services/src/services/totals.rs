@@ -18,8 +18,7 @@ use horahora_protocol::{
     request::RequestStatus,
     step_limit::StepLimit,
 };
-use horahora_sources::is_too_old;
-use horahora_storage::tables::{Code, RequestRow, State, VideoRow};
+use horahora_storage::tables::{Code, RequestRow, State};
 use horahora_system::{
     boxed, clock,
     tasks::{Tasks, spawn_blocking},
@@ -171,7 +170,7 @@ impl Counter {
         loop {
             let (requests, next) = self.requests.page(after.as_deref(), PAGE.get())?;
             for request in &requests {
-                downloads.push(self.download(request)?);
+                downloads.push(download(request)?);
             }
             after = next;
             if after.is_none() {
@@ -199,34 +198,21 @@ impl Counter {
         }
         Ok(approvals)
     }
+}
 
-    fn download(&self, request: &RequestView) -> Result<Download, ApiError> {
-        let id = request_id(&request.id)?;
-        let stage = match Stage::of(request.state, request.code) {
-            // A deleted list has no videos to look for.
-            Stage::Missing if request.is_about_source => Stage::Failed,
-            Stage::Done if request.has_withdrawn => Stage::Failed,
-            Stage::Done if request.counts.failed > 0 && self.has_failed_video(&id)? => Stage::Failed,
-            stage => stage,
-        };
-        let is_paused_list = request.stand == RequestStatus::Paused && request.count != 1;
-        let is_subscription = request.next_check_at.is_some() || (is_paused_list && request.options.follow);
-        Ok(Download { id, stage, is_subscription })
-    }
-
-    fn has_failed_video(&self, request: &Cid) -> Result<bool, ApiError> {
-        let has_failed =
-            |video: &VideoRow| Stage::of(video.state, video.code) == Stage::Failed && !is_too_old(video);
-        let mut after = None::<Vec<u8>>;
-        loop {
-            let (videos, next) = self.requests.videos(request, after.as_deref(), PAGE.get())?;
-            let is_found = videos.iter().any(has_failed);
-            if is_found || next.is_none() {
-                return Ok(is_found);
-            }
-            after = next;
+fn download(request: &RequestView) -> Result<Download, ApiError> {
+    let stage = match Stage::of(request.state, request.code) {
+        // A deleted list has no videos to look for.
+        Stage::Missing if request.is_about_source => Stage::Failed,
+        Stage::Done if request.has_withdrawn || request.has_curable_failure || request.has_gaps() => {
+            Stage::Failed
         }
-    }
+        Stage::Done if request.counts.failures() > 0 => Stage::Missing,
+        stage => stage,
+    };
+    let is_paused_list = request.stand == RequestStatus::Paused && request.count != 1;
+    let is_subscription = request.next_check_at.is_some() || (is_paused_list && request.options.follow);
+    Ok(Download { id: request_id(&request.id)?, stage, is_subscription })
 }
 
 #[derive(Debug, Default)]
