@@ -83,6 +83,10 @@ function listen(): void {
     event.preventDefault();
     void submit(event.target, event.submitter);
   });
+  // The form below the field imports the folder that was opened, not the typed one.
+  root?.addEventListener("input", ({ target }) => {
+    if (target instanceof HTMLInputElement && target.id === "dir") find("#import")?.toggleAttribute("hidden", target.value !== target.defaultValue);
+  });
   // Browsers cannot show an error in closed options.
   root?.addEventListener("invalid", ({ target }) => target instanceof Element && target.closest("details")?.setAttribute("open", ""), true);
   const field = find<HTMLInputElement>("#drop input");

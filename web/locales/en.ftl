@@ -69,6 +69,7 @@ bar-running = running
 bar-failed = failed
 bar-waiting = waiting
 bar-deleted = deleted
+bar-skipped = skipped
 count-deleted = Deleted: { $n }.
 
 ## Home
@@ -514,6 +515,7 @@ follow-not-archived = New uploads are not archived.
 follow-paused = Archiving is paused.
 follow-one-list = Enter one link to a channel, playlist or tag. You cannot subscribe to a single video.
 follow-whole-playlist = A subscription to a playlist includes its existing videos. Choose to archive them too, or add --all to the command.
+follow-whole-playlist-form = A subscription to a playlist includes its existing videos. Tick “Also archive existing videos”.
 subscriptions = Subscriptions
 subscriptions-newest = Newest videos
 subscriptions-more = Show more
@@ -723,7 +725,7 @@ request = Download
 request-import = Import
 request-wanted = Options
 request-remove-why = Downloads that have not started are cancelled. Archived videos stay. This applies to the whole group.
-request-remove-import-why = The import ends and leaves the list. Archived videos and your files stay.
+request-remove-import-why = The import ends and leaves the list, and later files in its folder are no longer imported. Archived videos and your files stay.
 request-left-out = Not archived, or archived with a fault
 request-missing = { $all ->
     [one] The video could not be archived
@@ -915,6 +917,7 @@ wish-low = low: after other downloads
 ## Upload
 
 upload-what = Choose videos or audio together with their subtitles, such as Film.mp4 and Film.en.srt. Keep this page open during the upload.
+upload-visible-to = Visible to: { $audience }
 upload-waits = A moderator must approve it before others can see it.
 upload-closed = <b>You cannot upload files to this node.</b> Its admin can change that.
 upload-login = <b>Log in to upload files.</b> <a href="/login?next=/add">Log in</a>
@@ -1544,6 +1547,7 @@ did-group = changed the group { $what }
 did-groups = created or joined a group, or invited a node
 did-nodes = added or removed a node
 did-folder = changed the treatment of an imported folder
+did-folder-scan = started a scan of imported folders
 did-import = imported a folder
 did-login-link = created a login link
 did-else = sent the request { $what }
@@ -2347,6 +2351,9 @@ site-open = Open
 site-cookies = Cookies { $state }.
 site-nothing = yt-dlp found nothing to archive at this link.
 site-had = This link works: { $what }
+site-unreachable = The site, the proxy or the network failed. Try again later.
+site-limiting = The site is limiting or blocking the requests of this node. Try again later.
+site-not-yet = This video is not available yet. Try again later.
 site-tools = Wait until yt-dlp and ffmpeg are installed.
 setup-room = { $total }, of which { $free } are free
 
@@ -3175,6 +3182,7 @@ reason-internal = An internal error stopped the work. Please report this bug and
 reason-no-entry = The database has no entry for this video.
 reason-check-limit = The request limit for { $site } allows a check of each subscription every { $n } min.
 reason-no-match = The source has no videos that match the options of this download.
+reason-no-new-videos = The subscription has no videos yet. New ones that match its options are archived automatically.
 reason-kept-at-home = Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.
 reason-not-shared = The group lacks videos that this node has for a narrower audience. To share one, use its page, or run `horahora audience VIDEO --group NAME`.
 reason-ended-session = The site has ended the session of this node's account. Downloads continue when an admin adds new cookies on the Sites page, or removes the old ones.
@@ -3374,6 +3382,7 @@ reason-space-needed = { $size } more are needed.
 reason-raise-limit = Delete videos or raise the limit in the settings; the node then continues automatically.
 reason-reserved = The node's disk has only { $free } free, and { $kept } are reserved (keep_free_mb).
 reason-free-space = Free some space; the node then continues automatically.
+reason-upload-again = Upload the file again when the node has disk space.
 reason-no-data-lost = The disk is full; free some space. No stored data was lost.
 reason-month = This node is paused until next month: the monthly data limit (month_gb) is reached.
 reason-paused-until = This node is paused until { $clock }: { $why }
@@ -3770,7 +3779,8 @@ health-lost = Lost videos
 health-lost-do = The node downloads a lost video again if its site still has it. The Overview page lists the videos.
 health-disk-missing = The disk with this node's videos is missing at { $folder }. Nothing is stored or deleted.
 health-disk-missing-do = Mount the disk. The node then continues automatically.
-reason-disk-missing = The disk with this node's videos is missing. Mount it; the node then continues automatically.
+reason-disk-missing = The disk with this node's videos is missing.
+reason-mount-disk = Mount it; the node then continues automatically.
 reason-video-lost = This video was archived, but no member has a copy any more. Try again to download it again.
 reason-video-deleted-by-member = A member deleted the last copy of this video. An admin of the group can get it back under Overview.
 copy-lost = Not stored here, and no member has a copy.

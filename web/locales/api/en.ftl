@@ -1058,6 +1058,7 @@ type-Counts = Number of videos by state.
     .deleted = Those of the done videos whose last copy was deleted since.
     .done = Complete.
     .failed = Ended without success, for any reason.
+    .skipped = Those of the failed videos that are left out on purpose, for example by a block.
     .running = In progress.
     .waiting = Not started, or waiting to be retried.
 type-Collection = A creator, a tag or an archived playlist.

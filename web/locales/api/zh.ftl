@@ -1027,6 +1027,7 @@ type-Counts = 各状态的视频数量。
     .deleted = 已完成的视频中，最后一个副本后来被删除的数量。
     .done = 已完成。
     .failed = 因任何原因未成功而结束。
+    .skipped = 未成功的视频中，因屏蔽等原因被有意排除的数量。
     .running = 进行中。
     .waiting = 未开始，或等待重试。
 type-Collection = UP主、标签或已归档的播放列表。

@@ -217,6 +217,7 @@ horahora_web_services::services! {
     pub(crate) struct UnfinishedVideos {
         accounts: Service<Accounts>,
         auth: Service<Auth>,
+        videos: Service<Videos>,
         visibility: Service<VisibilityRules>,
         cards: Cards,
     }
@@ -234,7 +235,9 @@ pub(super) fn unfinished(
         if cards.len() == CONTINUED {
             break;
         }
-        if let Some(row) = services.visibility.video(viewer, &video)? {
+        if let Some(row) = services.visibility.video(viewer, &video)?
+            && services.videos.deleted(&video)?.is_none()
+        {
             cards.push(card(&services.cards, &row));
         }
     }

@@ -57,12 +57,14 @@ async fn a_deleted_import_frees_no_file_in_place_and_is_counted_as_deleted() {
     let dialog =
         until_page_shows(&node, "/watch/niconico:sm1", &["is used in place, and stays in its folder"]).await;
     assert!(!dialog.contains("Its disk space becomes free") && !dialog.contains("Delete the last copy"));
-    let ada = Browser::invited(&node, "ada", "viewer").await;
-    let position = json!({ "position_ms": 40_000, "duration_ms": 100_000 });
-    ada.send(Method::PUT, "/api/v1/account/progress/niconico%3Asm1", &position).await;
-    assert!(ada.get("/").await.html().await.contains("id=\"continue\""));
     delete_as_announced(&node, "niconico:sm1").await;
-    assert!(!ada.get("/").await.html().await.contains("id=\"continue\""));
+    let ada = Browser::invited(&node, "ada", "viewer").await;
+    for id in ["sm1", "sm2"] {
+        let path = format!("/api/v1/account/progress/niconico%3A{id}");
+        ada.send(Method::PUT, &path, &json!({ "position_ms": 40_000, "duration_ms": 100_000 })).await;
+    }
+    let home = ada.get("/").await.html().await;
+    assert_eq!(home.matches("value=\"rewind\"").count(), 1, "a deleted video cannot be continued: {home}");
     assert_eq!(files_in(dir.path()), files);
 
     let request = node.get_as_admin("/api/v1/requests").await.unwrap()["items"][0].take();
