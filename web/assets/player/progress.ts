@@ -1,12 +1,15 @@
 // The viewer's playback positions and the list "Watch later". Positions belong to the account. Without one, the browser keeps
-// them until the next login.
+// them until the next login. A position that an account could not receive waits in the browser for that account only.
 
 const REPORT_MS = 5_000;
 /** Positions before this one count as the beginning. In short videos it is a twentieth of the duration. */
 const BEGUN_S = 15;
 /** Longest time between leaving a page and opening the next one. */
 const RELOAD_MS = 10_000;
-const KEY = "left:/watch/";
+/** The owner of positions that belong to no account. */
+const VISITOR = "";
+/** The account for which this page was made. Another tab can change the session while the page stays open. */
+const OWNER = document.documentElement.dataset["account"] ?? VISITOR;
 const JSON_TYPE = { "content-type": "application/json" };
 
 /** A position that the browser keeps. `at` is the time of the change, or 0 in entries of earlier versions. */
@@ -36,7 +39,7 @@ export function progress(video: HTMLVideoElement, id: string, duration: () => nu
     if (place !== "account") return keep(place, id, now);
     // The node sets the time of this change, because the clocks of devices differ.
     void send(id, { ...now, at: undefined }).then((status) => {
-      // While the history is paused, the position stays in this tab. After any other failure it is saved with the next login.
+      // While the history is paused, the position stays in this tab. After any other failure it is saved on the owner's next page.
       if (status === 409) place = "tab";
       if (status !== 200) keep(place === "tab" ? "tab" : "browser", id, now);
     });
@@ -55,9 +58,10 @@ export function progress(video: HTMLVideoElement, id: string, duration: () => nu
   // Phones may end a hidden page without any other event.
   document.addEventListener("visibilitychange", () => (document.hidden ? save() : undefined));
 
-  // Somebody else may have logged in since in the same tab.
+  // The account may have received a later position from another device since.
   const recent = read("tab", id);
-  const here = newer(read(place, id), recent && Date.now() - (recent.at ?? 0) < RELOAD_MS ? recent : undefined);
+  const stored = newer(read(place, id), read(place, id, VISITOR));
+  const here = newer(stored, recent && Date.now() - (recent.at ?? 0) < RELOAD_MS ? recent : undefined);
   if (place !== "account") return here ? resume(here, duration()) : 0;
   if (!here) return Number(left) || 0;
   void send(id, here).then((status) => (status === 200 ? forget(id) : undefined));
@@ -70,7 +74,7 @@ function newer(one: Kept | undefined, other: Kept | undefined): Kept | undefined
 
 /** Moves positions of this browser to the account, and handles the buttons on cards without loading the page again. */
 export function startOwn(): void {
-  if (document.querySelector(".acct a[href$='/account']")) void takeOver();
+  if (OWNER !== VISITOR) void takeOver();
   document.addEventListener("submit", (event) => {
     const { target: form, submitter: button } = event;
     if (!(form instanceof HTMLFormElement) || !(button instanceof HTMLButtonElement)) return;
@@ -101,19 +105,20 @@ function press(button: HTMLButtonElement): void {
   if (use) use.href.baseVal = use.href.baseVal.replace(/#.*/, on ? "#check" : "#plus");
 }
 
-/** Sends the positions that the browser kept before the login. They are deleted here once the account has them. */
+/** Sends the positions that the browser kept for this account, or before the login. They are deleted here once the account has them. */
 async function takeOver(): Promise<void> {
   try {
-    const ids = Object.keys(localStorage).flatMap((key) => (key.startsWith(KEY) ? decodeURIComponent(key.slice(KEY.length)) : []));
+    const idsOf = (prefix: string): string[] => Object.keys(localStorage).flatMap((key) => (key.startsWith(prefix) ? decodeURIComponent(key.slice(prefix.length)) : []));
+    const ids = [...new Set([...idsOf(keyOf("")), ...idsOf(keyOf("", VISITOR))])];
     const items = ids.flatMap((id) => {
-      const kept = read("browser", id);
+      const kept = newer(read("browser", id), read("browser", id, VISITOR));
       return kept ? { video: id, ...report(kept) } : [];
     });
     if (items.length === 0) return;
-    const answer = await fetch("/api/v1/account/progress", { method: "PUT", headers: JSON_TYPE, body: JSON.stringify({ items }) });
+    const answer = await fetch("/api/v1/account/progress", { method: "PUT", headers: JSON_TYPE, body: JSON.stringify({ items, user: OWNER }) });
     if (!answer.ok) return;
     // The player of this page reads its own position, maybe later than this.
-    for (const id of ids) if (!location.pathname.endsWith(encodeURIComponent(id))) localStorage.removeItem(keyOf(id));
+    for (const id of ids) if (!location.pathname.endsWith(encodeURIComponent(id))) forget(id, ["browser"]);
     document.dispatchEvent(new CustomEvent("horahora:stale"));
   } catch {
     // Storage is turned off, or there is no connection. The next page tries it again.
@@ -123,7 +128,7 @@ async function takeOver(): Promise<void> {
 /** Saves a position in the account, also while the page is being closed. Returns the status, or 0 without a connection. */
 function send(id: string, kept: Kept): Promise<number> {
   const path = `/api/v1/account/progress/${encodeURIComponent(id)}`;
-  const body = JSON.stringify(report(kept));
+  const body = JSON.stringify({ ...report(kept), user: OWNER });
   return fetch(path, { method: "PUT", headers: JSON_TYPE, body, keepalive: true }).then(
     (answer) => answer.status,
     () => 0,
@@ -140,8 +145,8 @@ function resume({ position }: Kept, duration: number): number {
   return position >= Math.min(BEGUN_S, duration / 20) && position <= duration * 0.9 ? position : 0;
 }
 
-function keyOf(id: string): string {
-  return KEY + encodeURIComponent(id);
+function keyOf(id: string, owner = OWNER): string {
+  return `left:${owner}/watch/${encodeURIComponent(id)}`;
 }
 
 // The browser may have storage turned off. Each access then throws an error, and videos begin at their start.
@@ -154,9 +159,9 @@ function keep(place: string | undefined, id: string, { position, duration, at }:
   }
 }
 
-function read(place: string | undefined, id: string): Kept | undefined {
+function read(place: string | undefined, id: string, owner = OWNER): Kept | undefined {
   try {
-    const text = storage(place).getItem(keyOf(id));
+    const text = storage(place).getItem(keyOf(id, owner));
     if (text === null) return undefined;
     const [position = 0, duration = 0, at = 0] = text.split(" ").map((part) => Number(part) || 0);
     return { position, duration, at };
@@ -165,9 +170,9 @@ function read(place: string | undefined, id: string): Kept | undefined {
   }
 }
 
-function forget(id: string): void {
+function forget(id: string, places = ["browser", "tab"]): void {
   try {
-    for (const storage of [localStorage, sessionStorage]) storage.removeItem(keyOf(id));
+    for (const place of places) for (const owner of [OWNER, VISITOR]) storage(place).removeItem(keyOf(id, owner));
   } catch {
     return;
   }

@@ -43,7 +43,7 @@ pub(crate) async fn take_over(
     caller: Caller,
     Json(kept): Json<KeptPositions>,
 ) -> Result<StatusCode, ApiError> {
-    let person = caller.account()?;
+    let person = owner(&caller, kept.user.as_deref())?;
     // The browser may remember videos that were deleted or hidden.
     let played = kept.items.into_iter().filter_map(|KeptPosition { video, position_ms, duration_ms, at }| {
         let video = videos.get(caller.viewer(), &video).ok()?;
@@ -76,7 +76,7 @@ pub(crate) async fn report(
     caller: Caller,
     Json(report): Json<PlaybackReport>,
 ) -> Result<Json<Position>, ApiError> {
-    let person = caller.account()?;
+    let person = owner(&caller, report.user.as_deref())?;
     let video = videos.get(caller.viewer(), &id)?;
     match (report.position_ms, report.watched) {
         (Some(position_ms), None) => {
@@ -99,6 +99,16 @@ pub(crate) async fn forget(
     let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
     accounts.positions.forget(&caller.account()?.id, Some(&video))?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// The caller's account, unless the positions are meant for another: a page can play on after somebody else has logged in.
+fn owner(caller: &Caller, user: Option<&str>) -> Result<UserRow, ApiError> {
+    let person = caller.account()?;
+    if user.is_some_and(|user| user != person.id.to_string()) {
+        let message = "The position was not saved, because it belongs to another account.";
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", message));
+    }
+    Ok(person)
 }
 
 fn playback(video: &VisibleVideo, position_ms: u64, duration_ms: Option<u64>, at: Option<u64>) -> Playback {

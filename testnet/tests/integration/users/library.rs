@@ -111,6 +111,18 @@ async fn favourites_and_history_are_private_to_each_user() {
 
 const PROGRESS: &str = "/api/v1/account/progress";
 
+/// A page that was opened by one user plays on after another user has logged in.
+async fn assert_positions_stay_with_their_owner(owner: &Browser<'_>, other: &Browser<'_>) {
+    let page = owner.get("/watch/niconico%3Asm1").await.html().await;
+    let user = page.split("data-account=\"").nth(1).unwrap().split('"').next().unwrap();
+    let one = json!({ "user": user, "position_ms": 40_000, "duration_ms": 100_000 });
+    let kept = json!({ "user": user, "items": [{ "video": "niconico:sm1", "position_ms": 9, "at": 9 }] });
+    for (path, body) in [(format!("{PROGRESS}/niconico%3Asm1"), one), (PROGRESS.to_owned(), kept)] {
+        assert_eq!(other.send(Method::PUT, &path, &body).await.status(), StatusCode::FORBIDDEN);
+        assert!(owner.send(Method::PUT, &path, &body).await.status().is_success());
+    }
+}
+
 #[tokio::test]
 async fn positions_belong_to_the_account_and_move_with_it() {
     cluster::fixture().await.unwrap();
@@ -138,6 +150,7 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     assert_eq!(report("sm1", old).await.1["position_ms"], 40_000, "the newest change wins");
     assert_eq!(report("sm1", json!({})).await.1["code"], "bad-request");
     assert_eq!(report("sm9", played(1)).await.0, 404);
+    assert_positions_stay_with_their_owner(&ada, &bob).await;
     assert_eq!(on(&ada, PROGRESS).await, ["niconico:sm1"]);
     assert!(on(&bob, PROGRESS).await.is_empty());
     assert_eq!(Browser::visitor(&node).get(PROGRESS).await.status(), StatusCode::UNAUTHORIZED);

@@ -11,11 +11,13 @@ pub(crate) struct PlaybackReport {
     pub(crate) duration_ms: Option<u64>,
     pub(crate) watched: Option<bool>,
     pub(crate) at: Option<u64>,
+    pub(crate) user: Option<String>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
 pub(crate) struct KeptPositions {
     pub(crate) items: Vec<KeptPosition>,
+    pub(crate) user: Option<String>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
