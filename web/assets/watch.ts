@@ -49,7 +49,7 @@ function play(section: HTMLElement, video: HTMLVideoElement): void {
   const asked = new URLSearchParams(location.search);
   // Loading comes first, because the rest can be done while the segments arrive.
   const left = progress(video, section.dataset["id"] ?? "", () => player.duration);
-  const loaded = player.load(section.dataset["mpd"] ?? "", Math.max(0, Number(asked.get("t")) || (player.live ? 0 : left)));
+  const loaded = player.load(section.dataset["mpd"] ?? "", Math.max(0, Number(asked.get("t")) || (player.live || isRepeated(asked) ? 0 : left)));
   // Another page that embeds the player decides whether it starts.
   const here = window.parent === window;
   if (asked.has("play") || (here && isChosen("start"))) void autoplay(player, loaded, asked.has("play"));
@@ -143,4 +143,10 @@ function playable(): { mpd: string; live: boolean } | undefined {
   const data = document.querySelector<HTMLElement>("#playable")?.dataset;
   const mpd = data?.["mpd"];
   return mpd ? { mpd, live: data["live"] === "true" } : undefined;
+}
+
+/** A repeating list plays each video from its start, also one that was skipped in an earlier round. A reload continues it. */
+function isRepeated(asked: URLSearchParams): boolean {
+  const [visit] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+  return asked.has("repeat") && visit?.type === "navigate";
 }

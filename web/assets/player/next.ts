@@ -1,7 +1,6 @@
 // The next video: offered at the end of the current one, and opened after a short countdown.
 
 import { isWritten } from "../morph";
-import { isTyping } from "../page";
 import { word } from "../words";
 import { isChosen } from "./choices";
 import type { Player } from "./player";
@@ -68,7 +67,9 @@ export function nextVideo(place: HTMLElement | null): HTMLAnchorElement | undefi
 
 function isBusy(): boolean {
   const field = document.activeElement;
-  return document.documentElement.hasAttribute("data-uploading") || [...document.forms].some((form) => !form.closest("#details-edit") && isWritten(form)) || (isTyping(field) && !field?.matches("[type=range], [type=checkbox], [type=radio]")) || document.querySelector("details.menu[open], dialog[open]") !== null || [...document.querySelectorAll<HTMLElement>(".sheet")].some((sheet) => sheet.offsetHeight > 0);
+  // A field keeps the focus after its text was sent.
+  const isWriting = field instanceof HTMLInputElement && !field.matches("[type=range], [type=checkbox], [type=radio]") && field.value !== "";
+  return document.documentElement.hasAttribute("data-uploading") || [...document.forms].some((form) => !form.closest("#details-edit") && isWritten(form)) || isWriting || document.querySelector("details.menu[open], dialog[open]") !== null || [...document.querySelectorAll<HTMLElement>(".sheet")].some((sheet) => sheet.offsetHeight > 0);
 }
 
 function played(): string[] {

@@ -74,8 +74,14 @@ pub(super) fn playing(
         NEIGHBOURS => label.unwrap_or_else(|| place(at, ids.len())),
         _ => place(before.len(), cards.len()),
     };
-    let first =
-        if repeats && after.is_empty() { playable(visibility, viewer, ids.iter(), 1)? } else { Vec::new() };
+    let mut restart = None;
+    if repeats && after.is_empty() {
+        let seed = seed.map(|seed| next_round(&mut ids, seed, &video.id));
+        restart = playable(visibility, viewer, ids.iter(), 1)?.first().map(|first| {
+            let seed = seed.map(|seed| starting_with(seed, first.id.as_str()));
+            Card { href: address(first, seed, repeats), ..card(card_maker, first) }
+        });
+    }
     let other_seed = seed.is_none().then(|| new_seed(video.id.as_str()));
     Ok(Some(PlayList {
         href,
@@ -83,7 +89,7 @@ pub(super) fn playing(
         place: place.into(),
         at: before.len(),
         cards,
-        restart: first.first().map(in_list),
+        restart,
         shuffle: Some(PlaySwitch { is_on: seed.is_some(), href: address(video, other_seed, repeats) }),
         repeat: Some(PlaySwitch { is_on: repeats, href: address(video, seed, !repeats) }),
     }))
@@ -115,7 +121,20 @@ pub(crate) fn playable<'a>(
 
 /// The seed of a random order that begins with this video.
 fn new_seed(first: &str) -> u64 {
-    (u64::from_be_bytes(clock::random()) & !FIRST_BITS) | (number(first.as_bytes()) & FIRST_BITS)
+    starting_with(u64::from_be_bytes(clock::random()), first)
+}
+
+fn starting_with(seed: u64, first: &str) -> u64 {
+    (seed & !FIRST_BITS) | (number(first.as_bytes()) & FIRST_BITS)
+}
+
+/// Shuffles a list again, so that it does not begin with the `last` video. The new seed follows from the old one, which keeps
+/// the next video the same while the page updates.
+fn next_round(ids: &mut [VideoId], seed: u64, last: &VideoId) -> u64 {
+    let seed = number(&seed.to_be_bytes());
+    shuffle(ids, seed);
+    ids.sort_by_key(|id| id == last);
+    seed
 }
 
 /// Sorts by a hash, so that videos keep their order when others are added or removed.
@@ -140,5 +159,17 @@ mod tests {
         shuffled.retain(|id| *id != all[0]);
         assert_eq!(shuffled, shorter);
         assert_ne!(shuffled[6..], all[7..]);
+    }
+
+    #[test]
+    fn each_round_has_another_order_and_no_video_plays_twice_in_a_row() {
+        let mut ids: Vec<VideoId> = (1..=50).map(|id| format!("niconico:sm{id}").parse().unwrap()).collect();
+        let mut seed = 1;
+        for _ in 0..200 {
+            let earlier = ids.clone();
+            seed = starting_with(next_round(&mut ids, seed, &earlier[49]), ids[0].as_str());
+            shuffle(&mut ids, seed);
+            assert!(ids[0] != earlier[49] && ids != earlier);
+        }
     }
 }
