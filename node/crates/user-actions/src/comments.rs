@@ -53,7 +53,7 @@ const SAME_VIEW_MS: u64 = 30 * MINUTE_MS;
 /// An error of a comment, vote or other post.
 #[derive(Debug, Error)]
 pub enum CommunityError {
-    /// The text is empty or too long.
+    /// The text is empty, too long, or contains control characters.
     #[error("{0}")]
     Text(&'static str),
     /// The user posts too often.
@@ -343,16 +343,45 @@ fn hidden_key(row: &PostRow) -> Vec<u8> {
 }
 
 fn check(what: &PostContent) -> Result<(), CommunityError> {
-    let (text, max, said) = match what {
-        PostContent::Comment { text, .. } => {
-            (text, limits::COMMENT_BYTES, "A comment must have 1 to 4,096 bytes.")
-        }
-        PostContent::Danmaku { text, .. } => {
-            (text, limits::DANMAKU_BYTES, "A danmaku comment must have 1 to 256 bytes on one line.")
-        }
+    let (text, max_bytes, too_long, allowed) = match what {
+        PostContent::Comment { text, .. } => (
+            text,
+            limits::COMMENT_BYTES,
+            "The comment is too long. The limit is 4,096 bytes, or about 1,300 Japanese or Chinese characters.",
+            "\t\n",
+        ),
+        PostContent::Danmaku { text, .. } => (
+            text,
+            limits::DANMAKU_BYTES,
+            "The danmaku comment is too long. The limit is 256 bytes, or about 85 Japanese or Chinese characters.",
+            "\t",
+        ),
         PostContent::Vote(_) | PostContent::Erase { .. } => return Ok(()),
     };
-    let line = matches!(what, PostContent::Danmaku { .. });
-    let odd = text.chars().any(|letter| letter.is_control() && (line || letter != '\n'));
-    if text.trim().is_empty() || text.len() > max || odd { Err(CommunityError::Text(said)) } else { Ok(()) }
+    let reason = if text.trim().is_empty() {
+        "The comment is empty. Enter a text."
+    } else if text.len() > max_bytes {
+        too_long
+    } else if text.chars().any(|letter| letter.is_control() && !allowed.contains(letter)) {
+        "A comment cannot contain control characters, and a danmaku comment must be one line."
+    } else {
+        return Ok(());
+    };
+    Err(CommunityError::Text(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{PostContent, check};
+
+    #[test]
+    fn a_refusal_names_its_reason() {
+        let comment = |text: &str| check(&PostContent::Comment { text: text.to_owned(), reply_to: None });
+        comment("1\tOpening\n2\tEnding").unwrap();
+        let long = "あ".repeat(1_400);
+        for (text, reason) in [(" \t", "empty"), (long.as_str(), "1,300"), ("a\u{1b}", "control characters")]
+        {
+            assert!(comment(text).unwrap_err().to_string().contains(reason), "{reason}");
+        }
+    }
 }
