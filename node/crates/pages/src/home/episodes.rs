@@ -10,6 +10,8 @@ use horahora_web_services::{Service, error::ApiError, services::browsing::Browsi
 
 /// Maximum number of folders, because each is read completely.
 const MAX_FOLDERS: usize = 6;
+/// The letters of folder names that stand for a season, if they also have a number.
+const SEASON_NAMES: [&str; 6] = ["season", "series", "s", "シーズン", "第期", "第季"];
 
 horahora_web_services::services! {
     /// Finds the next episodes of a user.
@@ -66,13 +68,19 @@ async fn after(
             return Ok(is_new(progress).then_some(next));
         }
     }
-    if place.episode.is_none() && episode_numbers(place.name()).is_none() {
+    if !is_episode(place) {
         return Ok(None);
     }
     let Some(next) = browsing.folders.next_season(viewer, place.folder()).await? else { return Ok(None) };
     let places = browsing.folders.places(viewer, &next)?;
     let continues = places.iter().any(|other| are_one_series(place, other));
     Ok((continues && accounts.positions.get(user, &next.id)?.is_none_or(is_new)).then_some(next))
+}
+
+fn is_episode(place: &Place) -> bool {
+    let folder = place.folder().rsplit('/').next().unwrap_or_default();
+    let is_season = folder.contains(char::is_numeric) && SEASON_NAMES.contains(&letters(folder).as_str());
+    is_season || place.episode.is_some() || episode_numbers(place.name()).is_some()
 }
 
 /// The next folder can hold a further season, or another series. The folders of seasons differ only in their numbers.
@@ -98,20 +106,28 @@ fn letters(text: &str) -> String {
 mod tests {
     use horahora_protocol::Timestamp;
 
-    use super::{Place, are_one_series};
+    use super::{Place, are_one_series, is_episode};
+
+    fn place(path: &str) -> Place {
+        Place { file: Vec::new(), path: path.to_owned(), bytes: 0, modified: Timestamp(0), episode: None }
+    }
+
+    #[test]
+    fn an_episode_has_numbers_in_its_name_or_lies_in_the_folder_of_a_season() {
+        for path in ["Birds/S01E02.mp4", "Birds/Season 1/Ep 2.mp4", "海鳥/第2期/卵.mp4"] {
+            assert!(is_episode(&place(path)), "{path}");
+        }
+        for path in ["Holidays/2019/Beach 2.mp4", "Series/Beach.mp4", "Beach.mp4"] {
+            assert!(!is_episode(&place(path)), "{path}");
+        }
+    }
 
     #[test]
     fn a_series_is_recognised_by_its_name_or_else_by_its_folders() {
-        let place = |path: &str| Place {
-            file: Vec::new(),
-            path: path.to_owned(),
-            bytes: 0,
-            modified: Timestamp(0),
-            episode: None,
-        };
         for (one, other, expected) in [
             ("First/Sea Birds S01E09.mp4", "Second/sea.birds.s2e1.mkv", true),
             ("Season 9/Birds S09E09.mp4", "Season 10/Eggs.mp4", true),
+            ("Season 1/Ep 2.mp4", "Season 2/Ep 1.mp4", true),
             ("1/海鳥S01E01.mp4", "2/嵐S02E01.mp4", false),
             ("Birds/S01E09.mp4", "Storms/S02E01.mp4", false),
         ] {
