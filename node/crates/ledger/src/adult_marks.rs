@@ -4,7 +4,7 @@
 //! computes the result from both, and `repeats` carries marks into the groups that get a video later.
 
 use horahora_protocol::{
-    VideoId,
+    Timestamp, VideoId,
     entry::{Body, Entry},
     group::{GroupId, Role},
     moderation::AdultMark,
@@ -33,6 +33,11 @@ const DECISIONS: Table<AdultMark> = Table::named("adult_decisions");
 /// Whether the mark of a moderator or an uploader is in effect on this node.
 pub fn is_marked(catalogue: &Catalogue, video: &VideoId) -> Result<bool, StoreError> {
     Ok(marks_of(catalogue, video)?.is_marked(reader(catalogue)))
+}
+
+/// Whether a mark is in effect on this node, and was set at this time or later.
+pub fn is_marked_since(catalogue: &Catalogue, video: &VideoId, since: Timestamp) -> Result<bool, StoreError> {
+    Ok(marks_of(catalogue, video)?.is_marked_since(reader(catalogue), since))
 }
 
 /// Marks a video or clears its marks, on this node and in the groups in which this node may do that.

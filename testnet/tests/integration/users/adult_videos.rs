@@ -110,9 +110,11 @@ async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
     assert_eq!(set_adult(&viewer, mild, true).await, StatusCode::FORBIDDEN);
     assert_eq!(set_adult(&moderator, path, false).await, StatusCode::NO_CONTENT);
     assert_eq!(visitor.get(path).await.status(), StatusCode::NOT_FOUND, "the site's mark stays");
+    let link = node.post("/api/v1/share-links", &json!({ "video": "niconico:sm1" })).await.unwrap();
+    let link = link.json::<Value>().await.unwrap()["url"].as_str().unwrap().replace(&node.url(""), "");
     for is_adult in [true, false] {
         assert_eq!(set_adult(&moderator, mild, is_adult).await, StatusCode::NO_CONTENT);
-        for item in [mild, &media] {
+        for item in [mild, &media, &link] {
             assert_eq!(visitor.get(item).await.status().is_success(), !is_adult, "{item}");
         }
         assert!(!is_adult || !in_app(&node, "kim").await.contains("mild"), "a mark applies at once");

@@ -89,6 +89,10 @@ impl Marks {
             || self.standing().any(|(writer, at)| writer.group != reader.local && Some(at) > cleared)
     }
 
+    pub(super) fn is_marked_since(&self, reader: Reader, since: Timestamp) -> bool {
+        self.is_marked(reader) && self.standing().any(|(_, at)| at >= since)
+    }
+
     /// The time of the reader's own mark, if it is in effect. Once groups have the mark, their admins can clear it here too.
     pub(super) fn own_mark(&self, reader: Reader) -> Option<Timestamp> {
         let local = reader.writer_in(reader.local);

@@ -2,11 +2,11 @@
 
 use axum::http::StatusCode;
 use horahora_accounts::{AccountError, Accounts, MAX_SHARE_DAYS, Rank, ShareLinkRow, ShareTarget, UserRow};
-use horahora_ledger::{catalogue::Catalogue, groups::Visibility, narrowings};
-use horahora_protocol::{Cid, NodeId, VideoId};
+use horahora_ledger::{adult_marks, catalogue::Catalogue, groups::Visibility, narrowings};
+use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
 use horahora_storage::tables::{ListRow, VideoRow};
 use horahora_system::{boxed, clock};
-use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_user_actions::services::visibility::{AdultEffect, Viewer, VisibilityRules, VisibleVideo};
 use horahora_web::tr;
 
 use crate::{
@@ -281,11 +281,22 @@ impl LinkSharing {
         };
         let mut ids = Vec::new();
         for id in named {
-            if !narrowings::is_narrowed_since(&self.catalogue.store, &id, row.created_at)? {
+            if !self.is_narrowed_since(&id, row.created_at)? {
                 ids.push(id);
             }
         }
         Ok((list, ids))
+    }
+
+    /// An adult mark counts while it hides the video from visitors. A later link was made in the knowledge of the mark.
+    fn is_narrowed_since(&self, id: &VideoId, since: Timestamp) -> Result<bool, ApiError> {
+        if adult_marks::is_marked_since(&self.catalogue, id, since)?
+            && let Some(video) = self.catalogue.video(id)?
+            && self.visibility.adult_effect(&video)? == AdultEffect::Hides
+        {
+            return Ok(true);
+        }
+        Ok(narrowings::is_narrowed_since(&self.catalogue.store, id, since)?)
     }
 
     /// Lists of others cannot be shared, because their owner could add videos that only the sharer may publish.
