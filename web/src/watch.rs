@@ -113,6 +113,8 @@ pub struct WatchPage {
     pub other_copy: bool,
     /// Whether the viewer may correct the title, the date and the description.
     pub is_editable: bool,
+    /// Whether no group would get the viewer's changes to the tags.
+    pub retags_only_here: bool,
     pub is_adult: bool,
     /// Whether the viewer may mark the video as adult, or clear its mark.
     pub may_change_adult: bool,

@@ -186,6 +186,8 @@ pub(crate) async fn watch(
         next::add_related(&services.other_videos, &row, viewer, &mut page).await?;
     }
     page.is_editable = services.video_details.check(viewer, &row).is_ok();
+    page.retags_only_here = viewer.is(Rank::Moderator)
+        && services.video_presentation.measures.retags_only_here(&row, viewer.is(Rank::Admin))?;
     contact::add(&services.public_archives, &row, &mut page)?;
     let adult = services.decisions.adult_state(viewer, &row)?;
     page.is_adult = adult.is_adult;

@@ -220,6 +220,11 @@ async fn tags_reach_a_governed_group_only_from_named_members_and_admins_can_undo
         let tags = json!({ "videos": ["niconico:sm11"], "add": [add], "remove": remove });
         member.post("/api/v1/tags", &tags).await.unwrap().error_for_status().unwrap();
     };
+    let stays_here = async || {
+        let watch = Browser::admin(&member).await.get("/watch/niconico:sm11").await;
+        watch.text().await.unwrap().contains("The change applies only on this node")
+    };
+    assert!(stays_here().await);
     retag("unnamed", &[]).await;
     until_found(&member, "q=tag:unnamed", 1).await;
 
@@ -228,6 +233,7 @@ async fn tags_reach_a_governed_group_only_from_named_members_and_admins_can_undo
     // The title follows the naming in the admin's feed.
     correct(&admin, "open", &["title", "sm11", "Sunrise"]).await;
     until_found(&member, "q=sunrise", 1).await;
+    assert!(!stays_here().await);
     retag("samovar", &["tea"]).await;
     let until_edited = async |is_edited: bool| {
         until_found(&admin, "q=tag:samovar", u64::from(is_edited)).await;

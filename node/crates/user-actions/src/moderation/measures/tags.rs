@@ -11,6 +11,7 @@ use horahora_protocol::{
     moderation::{Tags, Target},
     step_limit::StepLimit,
 };
+use horahora_storage::{db::StoreError, tables::VideoRow};
 use horahora_system::{boxed, clock};
 
 use super::{MeasureError, Measures};
@@ -42,12 +43,7 @@ impl Measures {
             ));
         }
         let mut places = BTreeMap::<Vec<GroupId>, Vec<VideoId>>::new();
-        let mut closed = Vec::new();
-        for view in self.catalogue.groups().all() {
-            if view.group.is_governed() && !(is_admin && curation::may_curate(&self.catalogue, &view)?) {
-                closed.push(view.id);
-            }
-        }
+        let closed = self.closed_groups(is_admin)?;
         for id in videos {
             let mut groups = self.groups_of(&Target::Video(id.clone())).await?;
             groups.retain(|group| !closed.contains(group));
@@ -66,5 +62,23 @@ impl Measures {
             }
         }
         Ok(())
+    }
+
+    /// Whether a change of a video's tags would stay on this node, because the user may curate none of its groups.
+    pub fn retags_only_here(&self, video: &VideoRow, is_admin: bool) -> Result<bool, StoreError> {
+        let closed = self.closed_groups(is_admin)?;
+        let mut groups = self.catalogue.groups_of_video(video)?;
+        groups.retain(|group| *group != self.catalogue.groups().local());
+        Ok(!groups.is_empty() && groups.iter().all(|group| closed.contains(group)))
+    }
+
+    fn closed_groups(&self, is_admin: bool) -> Result<Vec<GroupId>, StoreError> {
+        let mut closed = Vec::new();
+        for view in self.catalogue.groups().all() {
+            if view.group.is_governed() && !(is_admin && curation::may_curate(&self.catalogue, &view)?) {
+                closed.push(view.id);
+            }
+        }
+        Ok(closed)
     }
 }
