@@ -1,4 +1,4 @@
-// Checks pages in two sizes and colour schemes: no page may be wider than its window, and axe may find no problems. With a folder as an
+// Checks pages in two sizes and colour schemes: nothing may scroll sideways, and axe may find no problems. With a folder as an
 // option, it also saves screenshots there.
 
 import { join } from "node:path";
@@ -40,7 +40,7 @@ export async function shoot(page, dir, name) {
   // After a click, the wanted element can exist before the style sheet is applied.
   await page.waitForLoadState();
   if (dir) await page.screenshot({ path: join(dir, `${name}.png`), fullPage: true });
-  const overflow = await page.evaluate(() => document.documentElement.scrollWidth > window.innerWidth);
+  const overflow = await page.evaluate(scrollsSideways);
   return { name, overflow, axe: await faults(page) };
 }
 
@@ -52,6 +52,12 @@ async function faults(page) {
 }
 
 // The functions below run inside the page.
+
+/** Phones show no scroll bars, so nobody finds what lies beside the visible part. */
+function scrollsSideways() {
+  const scrolls = (part) => part.scrollWidth > part.clientWidth + 1 && ["auto", "scroll"].includes(getComputedStyle(part).overflowX);
+  return document.documentElement.scrollWidth > window.innerWidth || [...document.querySelectorAll("body :not(input, textarea, select)")].some(scrolls);
+}
 
 async function look() {
   const tags = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"];

@@ -76,7 +76,7 @@ async fn list_plays_in_order_and_its_owner_controls_who_sees_it() {
     moderator.send(Method::POST, "/api/v1/videos/niconico%3Asm1/hidden", &json!({ "reason": "x" })).await;
     let watch = bob.get(&format!("/watch/niconico%3Asm3?list={id}")).await.html().await;
     assert!(watch.contains("1 of 2") && !watch.contains("真夜中"), "{watch}");
-    assert!(bob.get(&page).await.html().await.contains("This video was deleted or blocked"));
+    assert!(bob.get(&page).await.html().await.contains("This video is not available to you"));
     let to = ada
         .form("/lists", &[("do", "make"), ("name", "new"), ("video", "niconico:sm2"), ("at", "watch")])
         .await;
