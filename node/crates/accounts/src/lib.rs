@@ -473,10 +473,7 @@ impl Accounts {
     }
 
     async fn hash(&self, name: &str, password: &str) -> Result<String, AccountError> {
-        let fits = PASSWORD.contains(&password.chars().count()) && fold(password) != fold(name);
-        if !fits {
-            return Err(AccountError::Password);
-        }
+        check_password(name, password)?;
         self.passwords.hash(password).await
     }
 
@@ -485,6 +482,19 @@ impl Accounts {
     pub async fn durable(&self) -> Result<(), StoreError> {
         self.store.durable().await
     }
+}
+
+/// Checks the name and password of a new account, without creating it.
+///
+/// # Errors
+/// If one of them is invalid.
+pub fn check_credentials(name: &str, password: &str) -> Result<(), AccountError> {
+    check_password(check_name(name)?, password)
+}
+
+fn check_password(name: &str, password: &str) -> Result<(), AccountError> {
+    let fits = PASSWORD.contains(&password.chars().count()) && fold(password) != fold(name);
+    if fits { Ok(()) } else { Err(AccountError::Password) }
 }
 
 #[cfg(test)]
