@@ -20,7 +20,9 @@ use horahora_web_services::{
         proxies::TrustedProxies,
         rights::{Rights, Routes},
     },
-    balancer, error, outside, routes,
+    balancer, error,
+    forms::{self, Forms},
+    outside, routes,
     state::{AppState, Stop, auth::Auth},
 };
 use tokio::net::TcpListener;
@@ -104,7 +106,7 @@ fn router(state: Arc<AppState>, stop: &CancellationToken) -> Router {
         .layer(byte_access)
         .layer(error_pages.clone())
         .layer(middleware::from_fn(auth::language::set_language));
-    pages
+    let guarded = pages
         .layer(middleware::from_fn_with_state(Arc::clone(&state), horahora_pages::library::for_viewer))
         .merge(others)
         .fallback(error::no_such_page)
@@ -113,7 +115,10 @@ fn router(state: Arc<AppState>, stop: &CancellationToken) -> Router {
         .layer(gate)
         .layer(middleware::from_fn_with_state(Arc::clone(&state), horahora_pages::swapped_links::open_copy))
         .layer(middleware::from_fn_with_state(Arc::clone(&state), auth::audit::record))
-        .layer(guard)
+        .layer(guard);
+    let forms = Forms::new(Arc::clone(&state), guarded.clone().with_state(Arc::clone(&state)));
+    guarded
+        .layer(middleware::from_fn_with_state(forms, forms::handle))
         .layer(error_pages)
         .layer(middleware::from_fn(auth::language::set_language))
         .layer(middleware::from_fn(outside::links::rewrite))

@@ -145,7 +145,7 @@ pub use named_video::NamedVideo;
 pub use nodes::{Connections, ConnectionsPage, Direction, MoveRow, NodeRow, connections, connections_live};
 pub use overview::{DiskView, OverviewPage, SafetySection, Todo, Urgency, overview, overview_live};
 pub use people::{AccountsView, InvitationRow, Invited, PeoplePage, PersonRow, people};
-pub use question::{QuestionPage, question};
+pub use question::{QuestionPage, question, question_with_input};
 pub use reply_codes::{AttemptView, RepliesView};
 pub use reports::{ReportView, Reports};
 pub use request::{RequestPage, request, request_live};

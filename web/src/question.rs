@@ -1,4 +1,4 @@
-//! The page that asks before an action with effects on a whole group.
+//! The page that asks before an action that cannot be undone, or that has effects on a whole group.
 
 use askama::Template;
 
@@ -26,9 +26,16 @@ pub struct QuestionPage {
 #[template(path = "question.html")]
 struct Full<'a> {
     page: &'a QuestionPage,
+    input: &'a [(String, String)],
+    needs_login: bool,
     here: &'static str,
 }
 
 pub fn question(page: &QuestionPage) -> String {
-    crate::render(&Full { page, here: "" })
+    question_with_input(page, &[], false)
+}
+
+/// A question whose button sends the input of another form again.
+pub fn question_with_input(page: &QuestionPage, input: &[(String, String)], needs_login: bool) -> String {
+    crate::render(&Full { page, input, needs_login, here: "" })
 }

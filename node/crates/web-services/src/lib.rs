@@ -9,6 +9,7 @@ pub mod balancer;
 pub mod check_names;
 pub mod error;
 pub mod format;
+pub mod forms;
 pub mod media;
 pub mod oembed;
 pub mod outside;

@@ -52,7 +52,7 @@ pub async fn guard(State((state, rights)): GuardState, mut request: Request, nex
     let span = tracing::info_span!("request", method = %request.method(), path = logged);
     with_security_headers(match check(&state, need, request.method(), path, request.headers()) {
         Ok(()) if ends_with_client(&request) => next.run(request).instrument(span).await,
-        Ok(()) => run_to_the_end(&state, request, next).instrument(span).await,
+        Ok(()) => run_to_the_end(&state, next.run(request)).instrument(span).await,
         Err(error) if page && error.status == StatusCode::UNAUTHORIZED => {
             Redirect::to(&login()).into_response()
         }
@@ -80,7 +80,10 @@ fn ends_with_client(request: &Request) -> bool {
 }
 
 /// Runs a change to its end, even if the client disconnects. A partial change would be worse than none.
-async fn run_to_the_end(state: &AppState, request: Request, next: Next) -> Response {
+pub(crate) async fn run_to_the_end(
+    state: &AppState,
+    work: impl Future<Output = Response> + Send + 'static,
+) -> Response {
     // In this order, a node that stops either waits for the change or refuses it.
     let change = state.open_changes.token();
     if state.open_changes.is_closed() {
@@ -90,7 +93,7 @@ async fn run_to_the_end(state: &AppState, request: Request, next: Next) -> Respo
     let tasks = state.sync.tasks();
     let (tell, done) = tokio::sync::oneshot::channel();
     tasks.spawn("write", async move {
-        let _ = tell.send(horahora_web::scoped(lang, next.run(request)).await);
+        let _ = tell.send(horahora_web::scoped(lang, work).await);
         drop(change);
     });
     match done.await {

@@ -17,7 +17,7 @@ const COOKIE: &str = "lang";
 /// One year.
 const COOKIE_S: u32 = 31_536_000;
 /// Language header for scripts of the web interface. Browsers set `Accept-Language` themselves, so scripts cannot use it.
-const SHOWN: &str = "x-horahora-language";
+pub(crate) const SHOWN: &str = "x-horahora-language";
 
 /// Sets the language for everything that handles the request.
 pub async fn set_language(request: Request, next: Next) -> Response {

@@ -1,0 +1,285 @@
+//! Finds the forms in a rendered page, and changes parts of its source.
+
+use std::{collections::BTreeMap, ops::Range};
+
+use html_escape::encode_double_quoted_attribute;
+use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
+
+/// A name and its value.
+pub(super) type Field = (String, String);
+
+#[derive(Debug, Default)]
+pub(super) struct Page {
+    /// The forms that change something.
+    pub(super) forms: Vec<Form>,
+    pub(super) login_links: Vec<Tag>,
+    /// The first error message, with the `<details>` around it.
+    pub(super) alert: Option<(Tag, Vec<Tag>)>,
+    pub(super) has_autofocus: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Form {
+    pub(super) tag: Tag,
+    /// Position of `</form>`.
+    pub(super) end: usize,
+    pub(super) controls: Vec<Control>,
+    /// The controls with the stored values, if the form may show others.
+    pub(super) stored: Option<Vec<Control>>,
+    /// The `<details>` around the form.
+    pub(super) folds: Vec<Tag>,
+    /// Position of the `<dialog>` around the form.
+    pub(super) dialog: Option<usize>,
+}
+
+/// A field, a button, or one option of a `<select>`.
+#[derive(Debug, Clone)]
+pub(super) struct Control {
+    pub(super) tag: Tag,
+    pub(super) kind: Kind,
+    pub(super) name: String,
+    pub(super) value: String,
+    /// Whether a browser sends the value, unless the user changes the form.
+    pub(super) is_on: bool,
+    /// The text of a button or a text area.
+    pub(super) text: String,
+    /// Position of the end tag of a text area.
+    pub(super) text_end: usize,
+    /// The index of the form around it, and the ID of the form that it names instead.
+    owner: (Option<usize>, Option<String>),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Hidden,
+    Password,
+    Text,
+    TextArea,
+    Checkbox,
+    Radio,
+    Option,
+    Button,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Tag {
+    name: String,
+    attributes: BTreeMap<String, String>,
+    pub(super) span: Range<usize>,
+}
+
+/// Replacements by the start and end of the source that they replace.
+#[derive(Debug, Default)]
+pub(super) struct Changes(BTreeMap<(usize, usize), String>);
+
+impl Page {
+    pub(super) fn parse(html: &str) -> Self {
+        let mut emitter = DefaultEmitter::<usize>::new_with_span();
+        emitter.naively_switch_states(true);
+        let mut reader = Reader::default();
+        for token in Tokenizer::new_with_emitter(html, emitter).flatten() {
+            match token {
+                Token::StartTag(tag) => reader.start(Tag::of(&tag)),
+                Token::EndTag(tag) => reader.end(&tag.name, tag.span.start),
+                Token::String(text) => reader.text(&text.value),
+                _ => {}
+            }
+        }
+        reader.finish()
+    }
+
+    /// The form that edits stored values through this path.
+    pub(super) fn editing_form(&self, path: &str) -> Option<&Form> {
+        self.forms.iter().find(|form| form.edits().is_some() && form.action() == path)
+    }
+
+    /// The form that can send these fields to this path.
+    pub(super) fn sender(&self, path: &str, fields: &[Field]) -> Option<&Form> {
+        self.forms.iter().find(|form| {
+            let mut others = form.controls.iter().filter_map(|control| control.tag.get("formaction"));
+            (form.action() == path || others.any(|address| path_of(address) == path))
+                && fields.iter().all(|field| form.controls.iter().any(|control| control.can_send(field)))
+        })
+    }
+}
+
+impl Form {
+    pub(super) fn action(&self) -> &str {
+        path_of(self.tag.get("action").unwrap_or_default())
+    }
+
+    /// The address of the page on which this form has the stored values, if it edits them.
+    pub(super) fn edits(&self) -> Option<&str> {
+        self.tag.get("data-edits")
+    }
+}
+
+impl Control {
+    fn can_send(&self, (name, value): &Field) -> bool {
+        *name == self.name
+            && (matches!(self.kind, Kind::Password | Kind::Text | Kind::TextArea) || *value == self.value)
+    }
+}
+
+impl Tag {
+    fn of(tag: &StartTag<usize>) -> Self {
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        let attributes = tag.attributes.iter().map(|(name, value)| (text(&name.0), text(&value.value.0)));
+        Self { name: text(&tag.name.0), attributes: attributes.collect(), span: tag.span.start..tag.span.end }
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.attributes.get(name).map(String::as_str)
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.attributes.contains_key(name)
+    }
+}
+
+impl Changes {
+    pub(super) fn replace(&mut self, span: Range<usize>, html: String) {
+        self.0.insert((span.start, span.end), html);
+    }
+
+    /// Sets attributes of a tag, and removes those without a value.
+    pub(super) fn set(&mut self, tag: &Tag, changed: &[(&str, Option<&str>)]) {
+        let mut attributes: BTreeMap<_, _> =
+            tag.attributes.iter().map(|(name, value)| (name.as_str(), Some(value.as_str()))).collect();
+        attributes.extend(changed.iter().copied());
+        let attributes = attributes.into_iter().filter_map(|(name, value)| {
+            Some(format!(" {name}=\"{}\"", encode_double_quoted_attribute(value?)))
+        });
+        self.replace(tag.span.clone(), format!("<{}{}>", tag.name, attributes.collect::<String>()));
+    }
+
+    pub(super) fn apply(self, html: &str) -> String {
+        let (mut changed, mut done) = (String::with_capacity(html.len()), 0);
+        for ((start, end), new) in self.0 {
+            changed.push_str(html.get(done..start).unwrap_or_default());
+            changed.push_str(&new);
+            done = end;
+        }
+        changed + html.get(done..).unwrap_or_default()
+    }
+}
+
+/// The elements that are open at a position of the page.
+#[derive(Default)]
+struct Reader {
+    page: Page,
+    controls: Vec<Control>,
+    folds: Vec<Tag>,
+    dialog: Option<usize>,
+    form: Option<usize>,
+    /// With the index of its first option.
+    select: Option<(Tag, usize)>,
+    /// Whether text belongs to the last control.
+    is_in_control: bool,
+}
+
+impl Reader {
+    fn start(&mut self, tag: Tag) {
+        self.page.has_autofocus |= tag.has("autofocus");
+        if tag.get("role") == Some("alert") && self.page.alert.is_none() {
+            self.page.alert = Some((tag.clone(), self.folds.clone()));
+        }
+        let kind = match (tag.name.as_str(), tag.get("type").unwrap_or_default()) {
+            ("input", "hidden") => Kind::Hidden,
+            ("input", "password") => Kind::Password,
+            ("input", "checkbox") => Kind::Checkbox,
+            ("input", "radio") => Kind::Radio,
+            ("input", _) => Kind::Text,
+            ("textarea", _) => Kind::TextArea,
+            ("option", _) => Kind::Option,
+            ("button", "" | "submit") => Kind::Button,
+            _ => return self.start_other(tag),
+        };
+        let named = self.select.as_ref().map_or(&tag, |(select, _)| select);
+        if named.has("disabled") {
+            return;
+        }
+        let name = named.get("name").unwrap_or_default().to_owned();
+        let owner = (self.form, named.get("form").map(str::to_owned));
+        let (is_on, default) = match kind {
+            Kind::Checkbox | Kind::Radio => (tag.has("checked"), "on"),
+            Kind::Option => (tag.has("selected"), ""),
+            _ => (kind != Kind::Button, ""),
+        };
+        let value = tag.get("value").unwrap_or(default).to_owned();
+        let text_end = tag.span.end;
+        self.is_in_control = matches!(kind, Kind::TextArea | Kind::Button);
+        self.controls.push(Control { tag, kind, name, value, is_on, text: String::new(), text_end, owner });
+    }
+
+    fn start_other(&mut self, tag: Tag) {
+        match tag.name.as_str() {
+            "a" if tag.get("href") == Some("/login") => self.page.login_links.push(tag),
+            "details" => self.folds.push(tag),
+            "dialog" => self.dialog = Some(tag.span.start),
+            "select" => self.select = Some((tag, self.controls.len())),
+            "form" if tag.get("method") == Some("post") => {
+                self.form = Some(self.page.forms.len());
+                let (end, folds, dialog) = (tag.span.end, self.folds.clone(), self.dialog);
+                self.page.forms.push(Form { tag, end, controls: Vec::new(), stored: None, folds, dialog });
+            }
+            _ => {}
+        }
+    }
+
+    fn text(&mut self, text: &[u8]) {
+        if self.is_in_control
+            && let Some(control) = self.controls.last_mut()
+        {
+            control.text.push_str(&String::from_utf8_lossy(text));
+        }
+    }
+
+    fn end(&mut self, name: &[u8], position: usize) {
+        match name {
+            b"details" => self.folds.truncate(self.folds.len().saturating_sub(1)),
+            b"dialog" => self.dialog = None,
+            b"button" => self.is_in_control = false,
+            b"textarea" => {
+                if std::mem::take(&mut self.is_in_control)
+                    && let Some(control) = self.controls.last_mut()
+                {
+                    // Browsers drop a line break after the start tag.
+                    control.value = control.text.strip_prefix('\n').unwrap_or(&control.text).to_owned();
+                    control.text_end = position;
+                }
+            }
+            b"select" => {
+                let first = self.select.take().map_or(self.controls.len(), |(_, first)| first);
+                if let Some((first, others)) = self.controls[first..].split_first_mut() {
+                    first.is_on = others.iter().all(|option| !option.is_on);
+                }
+            }
+            b"form" => {
+                if let Some(index) = self.form.take() {
+                    self.page.forms[index].end = position;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn finish(mut self) -> Page {
+        for control in self.controls {
+            let owner = match &control.owner {
+                (_, Some(id)) => {
+                    self.page.forms.iter().position(|form| form.tag.get("id") == Some(id.as_str()))
+                }
+                (around, None) => *around,
+            };
+            if let Some(index) = owner {
+                self.page.forms[index].controls.push(control);
+            }
+        }
+        self.page
+    }
+}
+
+fn path_of(address: &str) -> &str {
+    address.split(['?', '#']).next().unwrap_or_default()
+}
