@@ -1,6 +1,7 @@
 // The script of every page: theme, menus, shortcuts, the Add button, and parts that update automatically.
 
 import { startAddButton } from "./add-button";
+import { startForms } from "./forms";
 import { startListed } from "./listed";
 import { startLive, startReload } from "./live";
 import { startOwn } from "./player/progress";
@@ -15,6 +16,7 @@ startPictures();
 startCopy();
 startAnchors();
 startFilters();
+startForms();
 
 const search = document.querySelector<HTMLInputElement>(".find input[name=q]");
 search?.addEventListener("focus", () => void import(search.dataset["script"] ?? ""), { once: true });

@@ -1,6 +1,7 @@
 // Keeps `#live` up to date. An event from the server loads the fragment again, at most twice per second, and the page is
 // changed in place, without moving the control under the pointer.
 
+import { hasNewText } from "./forms";
 import { change, expect, expected, isPressed, startStill } from "./still";
 
 const GAP_MS = 500;
@@ -117,7 +118,8 @@ async function update(live: HTMLElement, address: string): Promise<void> {
   let html: string;
   try {
     const answer = await fetch(url, { headers: { accept: "text/html" } });
-    if (!answer.ok) return;
+    // A redirect leads to the login page.
+    if (!answer.ok || answer.redirected) return;
     html = await answer.text();
   } catch {
     return; // The event source also notices this, and refreshes when the node is back.
@@ -128,13 +130,18 @@ async function update(live: HTMLElement, address: string): Promise<void> {
   for (const part of fresh.querySelectorAll<HTMLTemplateElement>("template[data-for]")) {
     part.remove();
     const place = document.getElementById(part.dataset["for"] ?? "");
-    if (place) change(place, part.content);
+    if (place && keepsText(place, part.content)) change(place, part.content);
   }
-  change(live, fresh);
+  if (keepsText(live, fresh)) change(live, fresh);
   // A fragment that was requested before a click does not show its result. The next one does.
   if (expected() === used) expect(undefined);
   speak();
   document.dispatchEvent(new CustomEvent("horahora:live"));
+}
+
+/** After the end of a login, a part comes as for a visitor: without the form in which the user is writing. */
+function keepsText(place: Element, fresh: ParentNode): boolean {
+  return [...place.querySelectorAll("form[id]")].filter(hasNewText).every((form) => fresh.querySelector(`#${CSS.escape(form.id)}`));
 }
 
 let spoken = sayable()?.dataset["say"];

@@ -51,8 +51,8 @@ function children(place: Node, fresh: Node): void {
 
 function patch(old: Node, next: Node): void {
   if (old instanceof Element && next instanceof Element) {
-    // Keep a form in which someone is writing, with its error message, and parts that a script fills.
-    if (old.isEqualNode(next) || old.hasAttribute("data-script-fills") || (old instanceof HTMLFormElement && isWritten(old))) return;
+    // Keep a form that is being written or sent, a refused one with its reason, and parts that a script fills.
+    if (old.isEqualNode(next) || old.matches("[data-script-fills], [data-refused], form[aria-busy]") || (old instanceof HTMLFormElement && isWritten(old))) return;
     attributes(old, next);
     children(old, next);
   } else if (old.nodeValue !== next.nodeValue) {
@@ -66,8 +66,9 @@ export function isWritten(place: ParentNode): boolean {
 }
 
 function attributes(old: Element, next: Element): void {
-  // The reader opens <details> and fills in fields, and scripts place menus. The server's version must not overwrite them.
-  const kept = (name: string): boolean => name === "style" || name === "data-up" || (name === "open" && old.nodeName === "DETAILS") || (name === "value" && old.matches("input:not([type=hidden], [type=checkbox], [type=radio])"));
+  // The reader opens <details>, and scripts place menus. The server's version must not overwrite them. Browsers keep typed values
+  // themselves. With a new `_once`, the second click of a double click would count as another form.
+  const kept = (name: string): boolean => name === "style" || name === "data-up" || (name === "open" && old.nodeName === "DETAILS") || (name === "value" && [old, next].every((field) => field.matches("[name=_once]")));
   for (const { name } of Array.from(old.attributes)) {
     if (!next.hasAttribute(name) && !kept(name)) old.removeAttribute(name);
   }

@@ -1,5 +1,7 @@
 // Sends the forms of the watch page in the background, so that the video keeps playing.
 
+import { renew, send } from "../forms";
+
 /** The parts whose forms lead back to the same video. Removing it or choosing another version must end playback. */
 const PARTS = ".acts, #follow, #comments, #safe";
 const CONFIRMATION_MS = 12_000;
@@ -9,21 +11,7 @@ export function startForms(): void {
     const { target: form, submitter } = event;
     if (!(form instanceof HTMLFormElement) || !(submitter instanceof HTMLButtonElement) || !form.closest(PARTS)) return;
     event.preventDefault();
-    const body = new URLSearchParams();
-    for (const [name, value] of new FormData(form, submitter)) if (typeof value === "string") body.append(name, value);
-    // After a question or a failure the form is sent normally, so that the browser shows that page.
-    const submitNormally = (): void => {
-      if (submitter.name) form.append(Object.assign(document.createElement("input"), { type: "hidden", name: submitter.name, value: submitter.value }));
-      form.submit();
-    };
-    form.querySelector(".refusal")?.remove();
-    fetch(form.action, { method: "POST", body, redirect: "manual" }).then(async (response) => {
-      if (response.type === "opaqueredirect") finish(form, submitter);
-      else if (response.ok && "confirms" in form.dataset) {
-        showConfirmation(await parse(response));
-        finish(form, submitter);
-      } else if (!(await showRefusal(form, response))) submitNormally();
-    }, submitNormally);
+    void submit(form, submitter);
   });
   document.addEventListener("click", (event) => {
     const link = event.target instanceof Element ? event.target.closest("#all-replies") : null;
@@ -39,15 +27,17 @@ export function update(control: Element, address = location.href): void {
   document.dispatchEvent(new CustomEvent("horahora:stale", { detail: control }));
 }
 
-/** Shows why the input was refused below its form. Returns false if the response needs its own page. */
-async function showRefusal(form: HTMLFormElement, response: Response): Promise<boolean> {
-  if (![400, 403, 404, 429].includes(response.status)) return false;
-  const textContent = (await parse(response)).querySelector("#say-it [role=alert], .blank > h1 + p")?.textContent;
-  if (!textContent) return false;
-  const refusal = Object.assign(document.createElement("p"), { className: "refusal note bad", role: "alert", textContent });
-  form.append(refusal);
-  refusal.scrollIntoView({ block: "center" });
-  return true;
+async function submit(form: HTMLFormElement, button: HTMLButtonElement): Promise<void> {
+  const response = await send(form, button);
+  if (!response) return;
+  if (response.type === "opaqueredirect") return finish(form, button);
+  if (response.ok && "confirms" in form.dataset) {
+    showConfirmation(await parse(response));
+    return finish(form, button);
+  }
+  // The response needs its own page. The repeat gets that page, and has no second effect.
+  if (button.name) form.append(Object.assign(document.createElement("input"), { type: "hidden", name: button.name, value: button.value }));
+  form.submit();
 }
 
 /** Shows the message of a response at the edge of the window, because its form closes. */
@@ -66,6 +56,7 @@ async function parse(response: Response): Promise<Document> {
 }
 
 function finish(form: HTMLFormElement, button: HTMLButtonElement): void {
+  renew(form);
   // The page keeps forms with text. The edited details are the new ones, so they stay.
   if (!form.closest("#details-edit")) form.reset();
   form.closest("details.reply")?.removeAttribute("open");

@@ -24,7 +24,9 @@ export function startSaying(player: Player, form: HTMLFormElement, href: string,
   });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    void send();
+    if (form.ariaBusy) return;
+    form.ariaBusy = "true";
+    void send().finally(() => (form.ariaBusy = null));
   });
 
   async function send(): Promise<void> {
