@@ -100,6 +100,7 @@ await page.press("#dm-text", "Enter");
 await page.click("#danmaku li a");
 await page.waitForSelector("#comments .cmt.panel");
 shots.push(...(await takeShots(page, options.shots, { danmaku: page.url() })));
+page.once("dialog", (question) => question.accept());
 await page.click("#comments .cmt.panel button[value=erase]");
 await page.waitForSelector("#danmaku li", { state: "detached" });
 

@@ -79,6 +79,7 @@ await page.evaluate(async (href) => {
 }, "/api/v1/videos/" + watch.split("/").pop() + "/comments");
 await page.waitForFunction(() => document.querySelectorAll(".talk > .cmt").length === 2);
 const typed = await page.inputValue("#comment-text");
+page.once("dialog", (question) => question.accept());
 await page.click(".talk > .cmt:last-of-type button[value=erase]");
 await page.waitForFunction(() => document.querySelector(".talk")?.textContent.includes("Deleted by its author"));
 const after = await texts(".talk .cmt p.text, .talk .cmt p.dim");

@@ -24,11 +24,17 @@ pub struct Page {
 /// A button with the state of its form.
 #[derive(Debug, Clone, Default)]
 pub struct Button {
-    action: String,
+    pub action: String,
     /// The names and values that a click sends.
-    fields: Vec<(String, String)>,
+    pub fields: Vec<(String, String)>,
     /// The names of the controls, each with an option's value, or with none for typed text.
     controls: Vec<(String, Option<String>)>,
+    /// The names of the fields for typed text, except passwords.
+    pub texts: Vec<String>,
+    pub passwords: Vec<String>,
+    pub sends_files: bool,
+    /// The attributes of the button itself.
+    pub attributes: BTreeMap<String, String>,
 }
 
 type Attributes = BTreeMap<String, String>;
@@ -87,7 +93,7 @@ impl Page {
         words(main).take(120).collect::<Vec<_>>().join(" ")
     }
 
-    fn buttons(&self) -> Vec<Button> {
+    pub fn buttons(&self) -> Vec<Button> {
         let forms = self.html.split("<form").skip(1).filter_map(|rest| rest.split_once("</form>"));
         forms.flat_map(|(form, _)| buttons_of(&format!("form{form}"))).collect()
     }
@@ -137,7 +143,10 @@ fn buttons_of(html: &str) -> Vec<Button> {
         let name = get("name");
         match (tag, get("type").as_str()) {
             ("form", _) if get("method") != "post" => return Vec::new(),
-            ("form", _) => form.action = get("action"),
+            ("form", _) => {
+                form.action = get("action");
+                form.sends_files = attributes.contains_key("enctype");
+            }
             _ if attributes.contains_key("disabled") => {}
             ("button", "" | "submit") => buttons.push(attributes),
             ("select", _) => select = name,
@@ -152,7 +161,13 @@ fn buttons_of(html: &str) -> Vec<Button> {
                 form.controls.push((name.clone(), Some(get("value"))));
                 form.fields.extend(attributes.contains_key("checked").then(|| (name, get("value"))));
             }
-            ("input" | "textarea", _) => {
+            ("input" | "textarea", kind) => {
+                match kind {
+                    "hidden" => {}
+                    "password" => form.passwords.push(name.clone()),
+                    _ if name.is_empty() => {}
+                    _ => form.texts.push(name.clone()),
+                }
                 form.controls.push((name.clone(), None));
                 form.fields.push((name, get("value")));
             }
@@ -160,7 +175,7 @@ fn buttons_of(html: &str) -> Vec<Button> {
         }
     }
     let with_form = |mut button: Attributes| {
-        let mut form = form.clone();
+        let mut form = Button { attributes: button.clone(), ..form.clone() };
         form.action = button.remove("formaction").unwrap_or(form.action);
         form.fields.extend(button.remove("name").zip(button.remove("value")));
         form

@@ -1,6 +1,7 @@
 // The Add dialog. It shows the Add page, and sends that page's forms without leaving the current one.
 
 import { type Chosen, dropped, pair } from "./chosen-files";
+import { renew } from "./forms";
 import { startLinkHint } from "./link-hint";
 import { morph } from "./morph";
 import { word } from "./words";
@@ -103,6 +104,8 @@ async function submit(form: HTMLFormElement, button: HTMLElement | null): Promis
   const body = new URLSearchParams([...new FormData(form, button)].map(([name, value]) => [name, String(value)]));
   await (form.method === "post" ? load(form.action, { method: "POST", body }) : load(`${form.action}?${body}`));
   form.ariaBusy = null;
+  // After a failure, the same value keeps a second try from taking effect twice.
+  if (!form.classList.contains("err")) renew(form);
   (find(".err .paste input") ?? find("#filter-preview") ?? find("#url") ?? find("#folders a, #add-steps a"))?.focus();
 }
 

@@ -43,6 +43,7 @@ mod archiving {
 
 mod browser {
     mod first_day;
+    mod forms;
     mod playback;
 }
 
@@ -56,6 +57,7 @@ mod clients {
 mod http {
     mod access;
     mod api;
+    mod forms;
     mod https;
     mod jellyfin_access;
     mod jellyfin_lists;

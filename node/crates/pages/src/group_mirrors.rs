@@ -145,7 +145,8 @@ pub(crate) async fn start(
             Err(error) => Err(error),
         }
     } else {
-        start_with_budget(&services, &view, &new, form.budget.as_deref()).await
+        let budget = form.budget.as_deref().map(parse_budget).transpose()?;
+        start_with_budget(&services, &view, &new, budget).await
     };
     respond(&services.group_response, &headers, &group, done).await
 }
@@ -155,11 +156,11 @@ async fn start_with_budget(
     services: &MirrorStart,
     view: &View,
     new: &NewMirror,
-    budget: Option<&str>,
+    budget: Option<Option<u64>>,
 ) -> Result<(), ApiError> {
     if let Some(budget) = budget {
         services.mirroring.check(view, new)?;
-        services.budgets.set(view, parse_budget(budget)?).await?;
+        services.budgets.set(view, budget).await?;
     }
     services.mirroring.start(view, new).await
 }

@@ -200,6 +200,8 @@ pub(crate) async fn join(
     Visit { headers, .. }: Visit,
     Form(form): Form<JoinForm>,
 ) -> PageResult {
+    // The error of a mistyped budget belongs on the page with its field.
+    parse_budget(&form.budget)?;
     if ReplyCode::is_meant(&form.ticket) {
         return crate::reply_codes::connect(&services.sync, &services.add_dialog, &headers, form.ticket)
             .await;

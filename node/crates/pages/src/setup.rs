@@ -219,6 +219,8 @@ horahora_web_services::services! {
 
 async fn set_up(services: &NodeSetup, headers: &HeaderMap, typed: &SetupFields) -> PageResult {
     let settings = wanted(&services.config, typed)?;
+    // A refused form changes nothing, and the account ends the set-up. So it is checked first and created last.
+    horahora_accounts::check_credentials(&typed.person, &typed.password)?;
     services.settings.set(&settings)?;
     let account = Credentials::of(&typed.person, &typed.password);
     let (_, cookie) = services.logins.create(&account, headers).await?;
@@ -251,9 +253,10 @@ async fn set_up(services: &NodeSetup, headers: &HeaderMap, typed: &SetupFields) 
 fn wanted(config: &Config, typed: &SetupFields) -> Result<BTreeMap<String, String>, ApiError> {
     let mut wanted = BTreeMap::new();
     let given = &config.given;
-    if !given.sets("total_gb") && !typed.total.trim().is_empty() {
-        let gb = gigabytes(&typed.total).map_err(|_| bad_input("bad-setting", || tr("error-total")))?;
-        wanted.insert("total_gb".to_owned(), gb.to_string());
+    if !given.sets("total_gb") {
+        let gb = (!typed.total.trim().is_empty()).then(|| gigabytes(&typed.total)).transpose();
+        let gb = gb.map_err(|_| bad_input("bad-setting", || tr("error-total")))?;
+        wanted.insert("total_gb".to_owned(), gb.map(|gb| gb.to_string()).unwrap_or_default());
     }
     if !given.sets("publish") && !typed.publish.is_empty() {
         wanted.insert("publish".to_owned(), typed.publish.clone());
