@@ -43,6 +43,7 @@ pub struct Frame {
 /// The viewer's account.
 #[derive(Debug, Clone, Default)]
 pub struct Me {
+    pub id: String,
     pub name: String,
     /// `viewer`, `trusted`, `moderator` or `admin`.
     pub rank: String,

@@ -982,6 +982,7 @@ fn progress() -> Vec<Op> {
         put("/api/v1/account/progress", Viewer, progress::take_over)
             .takes::<KeptPositions>()
             .done()
+            .fails(403, "not-allowed")
             .fails(409, "history-paused"),
         delete("/api/v1/account/progress", Viewer, progress::forget_all).done(),
         get("/api/v1/account/progress/{video}", Viewer.of(Subject::Record), progress::one)
@@ -989,6 +990,7 @@ fn progress() -> Vec<Op> {
         put("/api/v1/account/progress/{video}", Viewer.of(Subject::Record), progress::report)
             .takes::<PlaybackReport>()
             .gives::<Position>(200)
+            .fails(403, "not-allowed")
             .fails(409, "history-paused"),
         delete("/api/v1/account/progress/{video}", Viewer.of(Subject::Record), progress::forget).done(),
     ]

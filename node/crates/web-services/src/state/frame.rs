@@ -80,7 +80,11 @@ pub fn page_frame(frames: &Frames, headers: &HeaderMap) -> Frame {
         group_name: group_name(frames, frames.auth.viewer(headers)),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         theme: theme.unwrap_or("auto").to_owned(),
-        me: who.person.as_ref().map(|user| Me { name: user.name.clone(), rank: user.rank.name().to_owned() }),
+        me: who.person.as_ref().map(|user| Me {
+            id: user.id.to_string(),
+            name: user.name.clone(),
+            rank: user.rank.name().to_owned(),
+        }),
         logged_in: who.rank >= Some(Rank::Admin),
         asks: who.rank >= Some(Rank::Trusted),
         decides: who.rank >= Some(Rank::Moderator),
