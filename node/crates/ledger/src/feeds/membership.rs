@@ -363,6 +363,11 @@ pub async fn joined(
         enter(feeds, &own, &read, via).await?;
     }
     feeds.store.put(&JOINS, &redeemed_key(&group), &row)?;
+    let is_for_group =
+        |text: &str| text.parse::<Ticket>().and_then(|one| one.invite()).is_ok_and(|one| one.group == group);
+    for (refused, _) in joins(feeds)?.into_iter().filter(|(_, one)| one.ended && is_for_group(&one.ticket)) {
+        feeds.store.remove(&JOINS, &refused.to_bytes())?;
+    }
     forget_join(feeds, id).await?;
     Ok(group)
 }
@@ -596,6 +601,26 @@ mod tests {
 
     use super::*;
     use crate::{feeds::remote::tests::feeds, lending};
+
+    #[tokio::test]
+    async fn joining_removes_the_refused_tickets_of_that_group() {
+        let dir = tempfile::tempdir().unwrap();
+        let feeds = feeds(dir.path()).await;
+        let club = create(&feeds, "Club", true, 1).await.unwrap();
+        let other = create(&feeds, "Other", true, 1).await.unwrap();
+        let mut tickets = Vec::new();
+        for (group, is_refused) in [(club, true), (other, true), (club, false)] {
+            let expires = clock::now().plus_ms(clock::DAY_MS);
+            let text = invite(&feeds, &group, Role::Member, expires, 1, Vec::new()).unwrap().to_string();
+            let (id, ticket) = redeem(&feeds, &text).await.unwrap();
+            not_joined(&feeds, &id, "a reason", is_refused).unwrap();
+            tickets.push((id, ticket));
+        }
+        let genesis = view(&feeds, &club).unwrap().genesis.clone();
+        joined(&feeds, &tickets[2].0, &tickets[2].1, &genesis, feeds.key.node_id()).await.unwrap();
+        let listed: Vec<_> = joins(&feeds).unwrap().into_iter().map(|(id, _)| id).collect();
+        assert_eq!(listed, [tickets[1].0]);
+    }
 
     #[tokio::test]
     async fn a_private_group_gets_cookies_only_by_choice() {
