@@ -91,11 +91,13 @@ impl VolunteerReports {
         fits
     }
 
-    /// Forgets the reports that were not repeated. Returns whether any remain.
-    pub fn expire(&self, now: Timestamp) -> bool {
+    /// Forgets the reports that were not repeated, and those of nodes that have become members. Returns whether any remain.
+    pub fn expire(&self, is_member: impl Fn(&GroupId, &NodeId) -> bool, now: Timestamp) -> bool {
         let mut groups = self.groups.write();
-        for known in groups.values_mut() {
-            let expired = known.reports.iter().filter(|(_, report)| now.ms_since(report.at) > EXPIRY_MS);
+        for (group, known) in &mut *groups {
+            let reports = known.reports.iter();
+            let expired = reports
+                .filter(|(node, report)| now.ms_since(report.at) > EXPIRY_MS || is_member(group, node));
             for node in expired.map(|(node, _)| *node).collect::<Vec<_>>() {
                 known.remove(&node);
             }
@@ -255,8 +257,9 @@ mod tests {
         assert_eq!(reports.next_check(|_| true, 5, NOW), Some((group(), node(2), 7)));
         reports.record(group(), node(0), 10, vec![7, 8, 9], NOW);
         assert_eq!(reports.next_check(|one| *one != node(2), 5, NOW), Some((group(), node(0), 9)));
-        assert!(reports.expire(NOW.plus_ms(EXPIRY_MS)));
-        assert!(!reports.expire(NOW.plus_ms(EXPIRY_MS + 1)));
+        assert!(reports.expire(|_, one| *one == node(0), NOW.plus_ms(EXPIRY_MS)));
+        assert_eq!(reports.totals(&group()), VolunteerTotals::default(), "a member is no volunteer");
+        assert!(!reports.expire(|_, _| false, NOW.plus_ms(EXPIRY_MS + 1)));
     }
 
     #[test]

@@ -19,7 +19,8 @@ pub fn start(catalogue: Catalogue, fetch: Fetch, tasks: &Tasks) {
         let reports = &catalogue.volunteers;
         let mut changes = reports.changed();
         loop {
-            let has_reports = reports.expire(clock::steady());
+            let has_reports =
+                reports.expire(|group, node| catalogue.groups().counts(group, node), clock::steady());
             let next = reports.next_check(|node| fetch.is_connected(node), random(), clock::steady());
             if let Some((group, node, mark)) = next {
                 let found = timeout(TIME_LIMIT, read_sample(&catalogue, &fetch, &group, node, mark)).await;
