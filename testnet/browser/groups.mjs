@@ -18,7 +18,8 @@ await shoot(page, "nodes-empty");
 
 await page.getByRole("link", { name: "Create a group" }).click();
 await page.fill("#make-name", NAME);
-assert.ok(await page.isChecked("input[name=private]"), "new groups are private");
+assert.equal(await page.locator("input[name=private]:checked").count(), 0, "the kind of group is not preselected");
+await page.getByRole("radio", { name: "Private group" }).check();
 await page.getByRole("button", { name: "Create", exact: true }).click();
 await page.getByRole("heading", { name: NAME }).waitFor();
 const groupPage = page.url();

@@ -214,7 +214,7 @@ pub struct TicketView {
 #[derive(Debug, Clone, Default)]
 pub struct GroupForms {
     pub make_name: String,
-    /// Whether the user has turned off “Private”.
+    /// Whether the user has chosen a public archive.
     pub make_public: bool,
     /// The number of copies, as typed.
     pub make_copies: Option<String>,

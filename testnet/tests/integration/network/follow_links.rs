@@ -109,7 +109,7 @@ async fn link_shows_visitors_only_public_videos_and_only_once_they_may_watch() {
     assert_eq!(visit(&progress).await.unwrap().status(), StatusCode::SEE_OTHER);
     assert!(admin.get(link).await.html().await.contains("Visitors see no videos"));
 
-    let form = [("name", "Second"), ("visitors", "yes")];
+    let form = [("private", "no"), ("name", "Second"), ("visitors", "yes")];
     assert_eq!(admin.form("/groups", &form).await.status(), StatusCode::SEE_OTHER);
     for path in [link, &progress, "/search?q=kettle", &format!("/search?q=kettle&group={group}")] {
         let is_shown = async || Ok(titles(path).await? == [true, false, false, false]);

@@ -65,7 +65,7 @@ impl<'a> User<'a> {
             return self.run(&["group", "create", name, "--public"], "groups", body).await;
         }
         let create = self.button("/groups", "/groups").await.with("name", name).unwrap();
-        self.click(&create.without("private")).await;
+        self.click(&create.with("private", "no").unwrap()).await;
     }
 
     /// A person gets a private group. A program cannot be asked, and is refused.
