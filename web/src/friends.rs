@@ -1,4 +1,4 @@
-//! The Friends page: one row for each friend or group.
+//! The Groups page: one row for each group, or for each member of a private one.
 
 use askama::Template;
 

@@ -65,7 +65,7 @@ fn only_admins_get_the_buttons_and_figures_of_friends() {
     let rows = vec![FriendRow { name: "barn".into(), mine: "16 videos".into(), ..FriendRow::default() }];
     let page = FriendsPage { rows, ..friends_page() };
     let html = friends(&page);
-    assert!(html.contains("Invite a friend") && html.contains("16 videos"));
+    assert!(html.contains("Invite a member") && html.contains("16 videos"));
     assert!(html.contains("href=\"/friends\" aria-current=\"page\""));
     assert_eq!(html.matches("Enter a code").count(), 1);
     assert!(html.contains("data-live=\"/friends?fragment=live\" data-events=\"tools node video\""));
@@ -160,6 +160,15 @@ fn a_ticket_has_a_text_and_a_qr_code_on_a_page_without_updates() {
 fn the_first_invitation_creates_a_private_group_and_names_the_audience_of_links() {
     let html = invite(&InvitePage { links_audience: "Household".into(), ..InvitePage::default() });
     assert!(html.contains("a new private group") && html.contains("their present audience: Household."));
+}
+
+#[test]
+fn a_new_group_begins_with_an_open_choice_of_its_kind() {
+    let html = new_group(&NewGroupPage { frame: frame(true), forms: GroupForms::default() });
+    let (before_name, _) = html.split_once("id=\"make-name\"").unwrap();
+    let (_, choice) = before_name.split_once("<fieldset>").unwrap();
+    assert!(choice.contains("Public archive") && choice.contains("Private group"), "{choice}");
+    assert!(!choice.contains("checked"), "{choice}");
 }
 
 #[test]

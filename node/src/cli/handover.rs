@@ -129,7 +129,7 @@ pub(super) async fn wait(
     let mut progress = Typed::<HandoverProgress>::new(response)?;
     if !quiet {
         print(
-            "The handover continues if you stop this command or restart the node. Cancel it on the Friends page.",
+            "The handover continues if you stop this command or restart the node. Cancel it on the Groups page.",
         );
     }
     let mut shown = String::new();
@@ -173,7 +173,8 @@ fn print_group(preview: &TicketPreview) {
     let name = &preview.name;
     let Some(group) = &preview.group else {
         return print(format_args!(
-            "{name}: the size is unknown. Its members cannot be reached yet or run an earlier version."
+            "{name}: no member has confirmed the ticket, so the group's size is unknown, and it may be public. \
+             The members may be offline, or the ticket may be used or revoked."
         ));
     };
     let kind = if group.private { "private" } else { "public: everybody sees its videos" };

@@ -33,7 +33,7 @@ use crate::{
 };
 
 /// Default log filter. Kademlia warns when a node has no peers, and tantivy when it drops a merge of deleted videos.
-/// Neither is an error. The mainline DHT logs a failed start whenever it changes its ID; the Friends page shows real failures.
+/// Neither is an error. The mainline DHT logs a failed start whenever it changes its ID; the Groups page shows real failures.
 const LOG: &str =
     "info,libp2p_mdns=warn,libp2p_kad=error,mainline::rpc=off,tantivy::indexer::segment_manager=error";
 

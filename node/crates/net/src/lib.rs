@@ -200,7 +200,7 @@ pub enum AddressError {
     Malformed,
     /// The address lacks the `/p2p/` part with the id of the node.
     #[error(
-        "the address must end with /p2p/ and the id of the node; copy it from the Friends page of the other node"
+        "the address must end with /p2p/ and the id of the node; copy it from the Groups page of the other node"
     )]
     NoNode,
     #[error("this is the address of this node; enter the address of another one")]

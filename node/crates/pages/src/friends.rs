@@ -1,4 +1,4 @@
-//! The Friends page.
+//! The Groups page.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ pub(crate) mod group_page;
 mod rows;
 
 horahora_web_services::services! {
-    /// Fills the Friends page.
+    /// Fills the Groups page.
     pub(crate) struct FriendsOverview {
         encrypted_copies: Service<EncryptedCopies>,
         feeds: Service<Feeds>,
@@ -47,7 +47,7 @@ pub(crate) async fn page(
     let encrypted = if is_admin { services.encrypted_copies.status() } else { EncryptedStatus::default() };
     let page = FriendsPage {
         frame: page_frame(&services.frames, &headers),
-        lede: lede(&groups, followed.len(), services.feeds.key_use().is_shared()),
+        lede: lede(&groups, followed.len(), services.feeds.key_use().is_shared(), viewer.is_insider()),
         rows: rows::rows(&groups, &followed, &encrypted),
         problems: if is_admin { rows::problems(&groups, &followed, &encrypted) } else { Vec::new() },
         joins: join_views(&services.feeds, viewer)?,
@@ -58,7 +58,7 @@ pub(crate) async fn page(
 }
 
 /// Counts only members, because other connected nodes keep no copies for this one.
-fn lede(groups: &[GroupView], followed: usize, is_key_shared: bool) -> Lede {
+fn lede(groups: &[GroupView], followed: usize, is_key_shared: bool, sees_private: bool) -> Lede {
     let mut friends = BTreeMap::<&str, bool>::new();
     for member in groups.iter().flat_map(|group| &group.members).filter(|member| !member.here) {
         *friends.entry(&member.id).or_default() |= member.reach != Link::Lost;
@@ -70,6 +70,9 @@ fn lede(groups: &[GroupView], followed: usize, is_key_shared: bool) -> Lede {
     let counted = tr("friends-online").with("online", online).with("n", friends.len());
     let (class, icon, word, lead, rest) = match online {
         _ if is_key_shared => ("bad", "warn", "nodes-key-shared", tr("health-key-said"), "health-key-do"),
+        _ if friends.is_empty() && !sees_private => {
+            ("", "people", "friends-limited-word", tr("friends-limited"), "friends-limited-rest")
+        }
         _ if friends.is_empty() && followed > 0 => (
             "",
             "people",
@@ -95,14 +98,23 @@ mod tests {
 
     #[test]
     fn a_volunteer_is_not_called_alone() {
-        assert_eq!(lede(&[], 1, false).lead, "Groups that you follow: 1.");
+        assert_eq!(lede(&[], 1, false, true).lead, "Groups that you follow: 1.");
+    }
+
+    #[test]
+    fn a_node_is_not_called_alone_while_its_private_groups_are_hidden() {
+        assert_eq!(lede(&[], 0, false, true).lead, "No other members yet.");
+        assert_eq!(lede(&[], 0, false, false).lead, "This page shows you only public groups.");
     }
 
     #[test]
     fn a_long_absence_is_a_warning() {
         let state = StateView::new("warn", "warn", tr("member-absent"));
         let members = vec![MemberRow { reach: Link::Lost, state, ..MemberRow::default() }];
-        assert_eq!(lede(&[GroupView { members, ..GroupView::default() }], 0, false).state.class, "warn");
+        assert_eq!(
+            lede(&[GroupView { members, ..GroupView::default() }], 0, false, true).state.class,
+            "warn"
+        );
     }
 
     #[test]
@@ -118,6 +130,7 @@ mod tests {
                 &[GroupView { members: links.iter().map(member).collect(), ..GroupView::default() }],
                 0,
                 false,
+                true,
             )
             .state
             .class

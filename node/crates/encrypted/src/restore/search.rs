@@ -61,7 +61,7 @@ pub enum SearchError {
     )]
     OwnAddress,
     #[error(
-        "could not reach another node. Add its address with --from; its Friends page and `horahora id` show it. \
+        "could not reach another node. Add its address with --from; its Groups page and `horahora id` show it. \
          If the folder `blobs` has survived, name that instead."
     )]
     Unreachable,

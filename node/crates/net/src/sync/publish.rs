@@ -113,7 +113,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
             }
             Ok(()) = moved.changed() => {
                 has_moved = true;
-                // The Friends page shows members and feed heads.
+                // The Groups page shows members and feed heads.
                 deps.events.emit(Event::Nodes);
                 if subscribe(sync, &mut groups).await {
                     deps.net.want(deps.groups.fellows()).await;

@@ -1,4 +1,4 @@
-//! The rows and warnings of the Friends page. A private group appears as its members, any other group as one row.
+//! The rows and warnings of the Groups page. A private group appears as its members, any other group as one row.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ pub(super) fn rows(
     rows
 }
 
-/// The warnings of the pages behind Friends.
+/// The warnings of the pages behind Groups.
 pub(super) fn problems(
     groups: &[GroupView],
     followed: &[FollowedRow],

@@ -9,7 +9,7 @@ use horahora_web::{
 use super::finding;
 use crate::services::encrypted_copies::{CopiesAtFriend, CopiesForFriend, EncryptedStatus, FriendState};
 
-/// Maximum number of sentences about friends in a message. The Friends page has all.
+/// Maximum number of sentences about friends in a message. The Groups page has all.
 const MAX_SENTENCES: usize = 5;
 /// A deletion is large from this number of copies, if they are also a tenth of the friend's data.
 const LARGE_DELETION: u64 = 10;
