@@ -9,4 +9,4 @@ for argument; do
     bin) exec clippy-driver "$@" ;;
   esac
 done
-exec "$@" -Dwarnings
+exec "$@" "$CLIPPY_ARGS"

@@ -49,11 +49,12 @@ trap 'rm -rf --one-file-system "$TMPDIR" || true' EXIT
 { install_packages && unpack_servers && npm_packages testnet; } >"$TMPDIR/packages" 2>&1 &
 packages=$!
 
-cargo fmt --all --check
+if ! cargo fmt --all --check; then
+  [ -z "${CI:-}" ] || fail "the code is not formatted; run cargo fmt"
+  echo "warning: this Rust formats the code differently; only CI fails on that" >&2
+fi
 
-# Clippy checks the crates of this workspace while they are compiled. A separate step would read every dependency again, which
-# takes a fifth of the time until the tests begin.
-checked() { RUSTC_WORKSPACE_WRAPPER=$PWD/testnet/rustc.sh CLIPPY_ARGS=-Dwarnings cargo "$@"; }
+. testnet/scripts/checked.sh
 
 # A long run has up to twenty busy nodes at once. As debug builds, they would use all of the processor.
 # Only this suite builds and checks the benchmarks.

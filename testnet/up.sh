@@ -3,5 +3,5 @@
 set -eu
 root=$(dirname "$0")/..
 # Separate builds of the two programs would compile their dependencies twice.
-cargo build --manifest-path "$root/Cargo.toml" --workspace
+(cd "$root" && . testnet/scripts/checked.sh && checked build --workspace)
 exec "${CARGO_TARGET_DIR:-$root/target}/debug/testnet" up "$@"
