@@ -1,4 +1,4 @@
-// Takes the pictures of the README on the first node of a new `testnet up`. It first imports made-up videos, cut from the film.
+// Takes the pictures of the README and the manual on the first node of a new `testnet up`. It first imports made-up videos, cut from the film.
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -6,6 +6,12 @@ import { join, resolve } from "node:path";
 
 import { begin, sign, SOUND, started } from "./session.mjs";
 
+/** The group of the first node. */
+const GROUP = "Forest";
+const ABOUT = {
+  description: "We keep short animations and the stories of their making, also when their sites delete them.",
+  contact: "forest@example.org",
+};
 const CREATORS = ["Meadow Studio", "Attic Archive", "Cedar Lab", "Pixel Works"];
 /** Title, sentence, and the part of the film's frame: width, left and top as fractions. */
 const VIDEOS = [
@@ -31,17 +37,15 @@ const { page } = await person({ locale: "en-GB" });
 await page.goto(options.login.href);
 await page.goto(at("/sign-up"));
 await sign(page, "mika");
-await page.request.post(at("/api/v1/imports"), {
-  data: { dir: resolve(options.folder) },
-  headers: { origin: options.login.origin },
-  failOnStatusCode: true,
-});
+const group = (await get("/api/v1/groups")).find(({ name }) => name === GROUP).id;
+await post(`/api/v1/groups/${group}/about`, ABOUT);
+await post("/api/v1/imports", { dir: resolve(options.folder), group });
 
 do {
   await page.waitForTimeout(2000);
   await page.goto(at("/search?q=morning+light"));
 } while ((await page.locator("#results .card:has(img)", { hasNotText: "Running" }).count()) < VIDEOS.length);
-await save("search", 740);
+await save(page, "search", 740);
 
 await page.goto(at("/watch/niconico%3Asm9"));
 await started(page);
@@ -50,14 +54,35 @@ await page.waitForFunction(() => {
   if (video.currentTime > 2.15) video.pause();
   return video.paused;
 });
-await save("watch", 900);
+await save(page, "watch", 900);
+
+while ((await get("/api/v1/safety")).states.some(({ state, videos }) => state !== "safe" && videos > 0)) {
+  await page.waitForTimeout(2000);
+}
+await page.goto(at(`/groups/${group}`));
+await save(page, "group", 900);
+
+const visitor = (await person({ locale: "en-GB" })).page;
+await visitor.goto(at("/"));
+// A node whose group mirrors another one lists both archives first.
+const archive = visitor.locator("#archives").getByRole("link", { name: GROUP });
+if (await archive.count()) await visitor.goto(at(await archive.getAttribute("href")));
+await save(visitor, "archive", 900);
 await finish({});
 
-async function save(name, height) {
-  await page.waitForFunction(() =>
+async function get(path) {
+  return (await page.request.get(at(path), { failOnStatusCode: true })).json();
+}
+
+function post(path, data) {
+  return page.request.post(at(path), { data, headers: { origin: options.login.origin }, failOnStatusCode: true });
+}
+
+async function save(shown, name, height) {
+  await shown.waitForFunction(() =>
     [...document.images].every((image) => image.complete || !image.checkVisibility() || image.getBoundingClientRect().top > innerHeight),
   );
-  await page.screenshot({ path: join(options.shots, `${name}.jpg`), quality: 85, clip: { x: 0, y: 0, width: 1440, height } });
+  await shown.screenshot({ path: join(options.shots, `${name}.jpg`), quality: 85, clip: { x: 0, y: 0, width: 1440, height } });
 }
 
 /** Writes a video with its metadata and subtitles, as yt-dlp does. */
