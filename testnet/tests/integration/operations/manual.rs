@@ -13,6 +13,8 @@ use crate::support::{
     repository::{read, tracked},
 };
 
+mod tutorial;
+
 /// Every node starts with `run`. `archiving::site_access` and `operations::tools` run the others, with their servers.
 const RUN_ELSEWHERE: [&str; 3] = ["run", "doctor --sites", "tools --update"];
 const GROUP: &str = "Keepers";
@@ -205,6 +207,7 @@ async fn govern(manual: &mut Manual, fixture: &horahora_testnet::fixture::Fixtur
     manual.run(dir, "group create NAME --public --visitors yes", &[GROUP]).await;
     manual.run(dir, "follow URL --all", &[&format!("{}/fixtube/user/t_1", fixture.site())]).await;
     manual.run(dir, "group policy --admins-decide yes", &[]).await;
+    manual.run(dir, "group policy", &[]).await;
     let ticket = manual.run(dir, "invite", &[]).await;
     manual.run(member.data(), "join TICKET", &[ticket.trim()]).await;
     manual.run(member.data(), "group policy --apply-takedowns no", &[]).await;
