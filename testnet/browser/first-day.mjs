@@ -33,8 +33,8 @@ await look(ada.page, "archived");
 await ada.page.keyboard.press("Escape");
 
 await ada.page.getByRole("link", { name: "Manage", exact: true }).click();
-await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Friends" }).click();
-await ada.page.getByRole("link", { name: "Invite a friend" }).click();
+await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Groups" }).click();
+await ada.page.getByRole("link", { name: "Invite a member" }).click();
 const offered = await ada.page.locator("#invite input[name=videos]").isChecked();
 await ada.page.locator("#invite input[name=videos]").check();
 await look(ada.page, "invite");

@@ -64,7 +64,7 @@ const ENGLISH: [Term; 14] = [
 ];
 
 /// Terms of the code and the API that pages do not use. "Request" remains for messages between computers.
-const ON_PAGES: [Term; 11] = [
+const ON_PAGES: [Term; 12] = [
     (
         " request",
         "download, or add",
@@ -94,7 +94,8 @@ const ON_PAGES: [Term; 11] = [
     ("trusted user", "trusted account", &[]),
     ("recovery words", "recovery phrase", &[]),
     ("archive page", "Downloads page", &[]),
-    ("nodes page", "Friends page", &[]),
+    ("nodes page", "Groups page", &[]),
+    ("friends page", "Groups page", &[]),
     ("health page", "Overview page", &[]),
     ("safety page", "Overview page", &[]),
 ];
@@ -122,7 +123,7 @@ const PRIVATE: [(&str, Term); 3] = [
 ];
 
 /// Keys whose text is the word alone, as the label of a group.
-const LABELS_OF_PRIVATE_GROUPS: [&str; 2] = [": group-private", ": make-private"];
+const LABELS_OF_PRIVATE_GROUPS: [&str; 1] = [": group-private"];
 
 /// Terms that the help and the output of commands do not use.
 const IN_COMMANDS: [Term; 6] = [

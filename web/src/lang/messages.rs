@@ -13,7 +13,7 @@ use super::Lang;
 
 const FAMILIES: [&str; 3] = ["reason-", "failure-", "error-"];
 /// Stored messages and those of released nodes use terms of the API, or name former pages. Each such phrase, and its replacement.
-const RENAMED: [(&str, &str); 14] = [
+const RENAMED: [(&str, &str); 15] = [
     ("withdrew it from the group", "unshared it from the group"),
     ("(rest_hours)", "(quiet_hours)"),
     ("`horahora verify`", "`horahora doctor --verify`"),
@@ -28,6 +28,7 @@ const RENAMED: [(&str, &str); 14] = [
     ("request on the Archive page", "download on the Downloads page"),
     ("the Archive page", "the Downloads page"),
     ("The Health page", "The Overview page"),
+    ("the Friends page", "the Groups page"),
 ];
 
 /// The English text of a message, split at its variables.

@@ -56,6 +56,7 @@ pub(crate) async fn to_page() -> Redirect {
 pub(crate) struct NewGroupForm {
     #[serde(default)]
     name: String,
+    /// Only `no` creates a public group.
     private: Option<String>,
     total_copies: Option<String>,
     /// Whether to add the existing videos of this node.
@@ -113,7 +114,7 @@ pub(crate) async fn create(
 
     Form(make): Form<NewGroupForm>,
 ) -> PageResult {
-    let private = make.private.is_some();
+    let private = make.private.as_deref() != Some("no");
     let videos = make.videos.is_some();
     let created = async {
         let copies = extra_copies(make.total_copies.as_deref())?;

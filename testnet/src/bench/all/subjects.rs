@@ -141,7 +141,7 @@ const PAGE: Subject = Subject {
                 ("100 videos for a Jellyfin app", "app: 100 videos"),
                 ("Overview", "manage: overview"),
                 ("Downloads", "manage: downloads"),
-                ("Friends", "manage: friends"),
+                ("Groups", "manage: friends"),
                 ("People", "manage: people"),
                 ("Settings", "manage: settings"),
             ],

@@ -512,7 +512,7 @@ async fn a_group_that_a_person_creates_gets_no_import_and_a_secret_link_only_by_
     let fixture = fixture().await.unwrap();
     let node = start(&fixture).await;
     let admin = Browser::admin(&node).await;
-    admin.form("/groups", &[("name", "Club"), ("links", "yes")]).await;
+    admin.form("/groups", &[("private", "no"), ("name", "Club"), ("links", "yes")]).await;
     let dir = tempfile::tempdir().unwrap();
     write(&fixture, &dir.path().join("birthday.mp4")).await;
     output(&node, &["import", dir.path().to_str().unwrap()]).await;

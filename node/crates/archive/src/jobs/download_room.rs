@@ -24,7 +24,7 @@ const MAX_SIZES: usize = 10_000;
 const PROBED_JOBS: StepLimit = StepLimit::new("probed jobs", 100, 1..=4);
 /// Number of further jobs of a queue that each search reads.
 const SEARCHED_JOBS: StepLimit = StepLimit::new("jobs searched for own work", 500, 2..=5);
-const GROUP_FULL: &str = "No member that is online has disk space for this video. Raise a budget on the Friends page, or invite another node; the download then starts automatically.";
+const GROUP_FULL: &str = "No member that is online has disk space for this video. Raise a budget on the Groups page, or invite another node; the download then starts automatically.";
 
 /// The space for downloads.
 #[derive(Debug)]

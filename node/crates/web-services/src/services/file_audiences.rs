@@ -174,7 +174,8 @@ impl FileAudiences {
         match self.names(audience) {
             (ONLY_ME, _) => tr("audience-only-me"),
             ("private", _) => tr("audience-only-node"),
-            ("group", name) => tr("audience-private-group").with("name", name.unwrap_or_default()),
+            ("group", Some(name)) => tr("audience-private-group").with("name", name),
+            ("group", None) => tr("audience-removed-group"),
             ("public", Some(name)) => tr("audience-public-group").with("name", name),
             ("public", None) => tr("audience-everybody"),
             _ => tr("audience-if-public"),
