@@ -225,7 +225,8 @@ impl KeepJob {
     ) -> Result<(), Failure> {
         let StoredCapture { manifest: cid, author, bytes: reported, .. } = *capture;
         self.deps.events.progress(text, 0.0, Step::FindHolders);
-        let (manifest, _) = tokio::join!(self.deps.fetch.manifest(cid), self.deps.fetch.find_senders(cid, reported));
+        let (manifest, _) =
+            tokio::join!(self.deps.fetch.manifest(cid), self.deps.fetch.find_senders(cid, reported));
         let manifest = manifest.map_err(failure)?;
         // The group chose this node because of the reported size, so refuse a larger video.
         let bytes: u64 = manifest.blobs().iter().map(|blob| blob.bytes).sum();

@@ -81,12 +81,14 @@ mod tests {
         let store = Store::open(dir.path()).unwrap();
         let put = |name: &str, state: State| {
             let key = JobKey::Capture { video: VideoId::new("example", name).unwrap() };
-            let job = JobRow { state, ..JobRow::queued(key, None, String::new(), String::new(), Timestamp(1)) };
+            let job =
+                JobRow { state, ..JobRow::queued(key, None, String::new(), String::new(), Timestamp(1)) };
             store.put(&JOBS, job.key.text().as_bytes(), &job).unwrap();
         };
         let counts = || {
             let counts = store.count_open_jobs().unwrap();
-            [State::Queued, State::Running, State::Waiting].map(|state| counts.get(&state).copied().unwrap_or(0))
+            [State::Queued, State::Running, State::Waiting]
+                .map(|state| counts.get(&state).copied().unwrap_or(0))
         };
         put("a", State::Queued);
         put("b", State::Running);
