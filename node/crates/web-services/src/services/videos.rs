@@ -199,20 +199,27 @@ impl Videos {
         candidates: impl Fn(Option<&[u8]>) -> Result<Vec<(Vec<u8>, VideoId)>, StoreError>,
         matches: impl Fn(&VideoRow) -> bool,
     ) -> Result<(Vec<VisibleVideo>, Option<Vec<u8>>), ApiError> {
-        let (mut rows, mut after, mut read) = (Vec::new(), after.map(<[u8]>::to_vec), 0);
+        let (mut rows, mut after, mut skipped) = (Vec::new(), after.map(<[u8]>::to_vec), 0);
         loop {
             let ids = candidates(after.as_deref())?;
             let more = ids.len() == limit;
-            read += ids.len();
             for (key, id) in ids {
-                rows.extend(self.visibility.video(viewer, &id)?.filter(|row| matches(row)));
+                if skipped >= max_skipped.max(limit)
+                    && let Some(next) = after.as_deref().and_then(|last| key_between(last, &key))
+                {
+                    return Ok((rows, Some(next)));
+                }
+                match self.visibility.video(viewer, &id)?.filter(|row| matches(row)) {
+                    Some(row) => rows.push(row),
+                    None => skipped += 1,
+                }
                 after = Some(key);
                 if rows.len() == limit {
                     return Ok((rows, after));
                 }
             }
-            if !more || read - rows.len() >= max_skipped {
-                return Ok((rows, after.filter(|_| more)));
+            if !more {
+                return Ok((rows, None));
             }
         }
     }
@@ -391,4 +398,27 @@ pub fn next_page(from: usize, total: usize) -> Option<usize> {
 
 pub fn unknown_video() -> ApiError {
     ApiError::not_found("unknown-video", "This node does not have this video.")
+}
+
+/// A key between those of two videos. It is only a time, because a whole key would show the ID of a hidden video. `None` if both
+/// were added at once.
+fn key_between(last: &[u8], next: &[u8]) -> Option<Vec<u8>> {
+    next.get(..size_of::<u64>()).filter(|age| !last.starts_with(age)).map(<[u8]>::to_vec)
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::Timestamp;
+    use horahora_storage::tables::aged_key;
+
+    use super::key_between;
+
+    #[test]
+    fn the_key_that_ends_a_short_page_names_no_video() {
+        let (last, next) = (aged_key(Timestamp(2), b"example:b"), aged_key(Timestamp(1), b"example:a"));
+        let key = key_between(&last, &next).unwrap();
+        assert!(last < key && key < next);
+        assert_eq!(key, aged_key(Timestamp(1), b""));
+        assert_eq!(key_between(&last, &aged_key(Timestamp(2), b"example:c")), None);
+    }
 }
