@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
+use horahora_ledger::reuse::Freshness;
 use horahora_protocol::{
     NodeId,
     encrypted::{
@@ -74,7 +75,8 @@ async fn unrestored(copies: &EncryptedCopies, keeper: &NodeId) -> u64 {
         return 1;
     }
     let safety = copies.deps.safety.clone();
-    match spawn_blocking(move || safety.summary()).await {
+    // The keeper deletes its copies after this answer, so an old count is not enough.
+    match spawn_blocking(move || safety.summary_with(Freshness::Current)).await {
         Ok(Ok(summary)) => summary.only_encrypted_at.get(keeper).copied().unwrap_or(0),
         _ => 1,
     }
