@@ -3,14 +3,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use horahora_ledger::catalogue::Catalogue;
+use horahora_ledger::{
+    catalogue::Catalogue,
+    reuse::{Pass, Revision},
+};
 use horahora_protocol::{Cid, codec};
-use horahora_storage::{db::StoreError, tables::MANIFESTS};
+use horahora_storage::{
+    db::{Changes, StoreError, blocking_wait},
+    tables::MANIFESTS,
+};
+use horahora_system::clock;
 use parking_lot::RwLock;
 use smallvec::SmallVec;
-
-/// Manifests per database read.
-const PAGE: usize = 500;
 
 /// The start of a blob's hash. It takes a quarter of the memory, and is too long to match by chance.
 type Prefix = [u8; 8];
@@ -24,8 +28,45 @@ pub(crate) struct BlobIndex {
     catalogue: Catalogue,
     /// Sorted, for each capture.
     blobs: RwLock<BTreeMap<Cid, Box<[Prefix]>>>,
-    /// The manifests that are in the index.
-    indexed: tokio::sync::Mutex<BTreeSet<Cid>>,
+    /// `None` until the first update.
+    backlog: tokio::sync::Mutex<Option<Backlog>>,
+}
+
+/// The manifests that are not in the index. An update that is cancelled leaves its remaining work here.
+#[derive(Debug)]
+struct Backlog {
+    changes: Changes,
+    unread: BTreeSet<Cid>,
+    /// Those that this node did not store when they were read.
+    absent: BTreeSet<Cid>,
+    /// The latest search for absent ones that have arrived.
+    search: Option<Pass>,
+}
+
+impl Backlog {
+    fn begin(catalogue: &Catalogue) -> Result<Self, StoreError> {
+        let changes = catalogue.store.follow(&[MANIFESTS.name()]);
+        let keys = blocking_wait(|| catalogue.store.keys(&MANIFESTS, None, usize::MAX))?;
+        let unread = keys.iter().filter_map(|key| Cid::from_bytes(key).ok()).collect();
+        Ok(Self { changes, unread, absent: BTreeSet::new(), search: None })
+    }
+
+    /// Adds the manifests that are new or have arrived. Any visitor can cause this, so a long search is not repeated at once.
+    fn update(&mut self, catalogue: &Catalogue) {
+        self.unread.extend(self.changes.take().iter().filter_map(|key| Cid::from_bytes(&key[1..]).ok()));
+        let (begun, rows) = (clock::steady(), self.absent.len());
+        if self.search.is_some_and(|search| search.is_recent(begun)) {
+            return;
+        }
+        let revision = Revision::of(catalogue);
+        let arrived: Vec<Cid> =
+            blocking_wait(|| self.absent.iter().copied().filter(|cid| catalogue.blobs().has(cid)).collect());
+        for manifest in arrived {
+            self.absent.remove(&manifest);
+            self.unread.insert(manifest);
+        }
+        self.search = Some(Pass::end(revision, begun, rows));
+    }
 }
 
 impl BlobIndex {
@@ -33,7 +74,7 @@ impl BlobIndex {
         Self {
             catalogue: catalogue.clone(),
             blobs: RwLock::default(),
-            indexed: tokio::sync::Mutex::default(),
+            backlog: tokio::sync::Mutex::default(),
         }
     }
 
@@ -50,17 +91,19 @@ impl BlobIndex {
 
     /// Adds the manifests that were stored since the last update.
     pub(crate) async fn update(&self) -> Result<(), StoreError> {
-        let mut indexed = self.indexed.lock().await;
-        for page in self.catalogue.store.pages(&MANIFESTS, b"", PAGE) {
-            for (key, made) in page? {
-                let Some(manifest) = Cid::from_bytes(&key).ok().filter(|cid| !indexed.contains(cid)) else {
-                    continue;
-                };
-                let Ok(block) = self.catalogue.blobs().read_verified(manifest).await else { continue };
-                self.add(made.capture, &codec::links(&block).unwrap_or_default());
-                indexed.insert(manifest);
+        let mut known = self.backlog.lock().await;
+        let backlog = known.take().map_or_else(|| Backlog::begin(&self.catalogue), Ok)?;
+        let backlog = known.insert(backlog);
+        backlog.update(&self.catalogue);
+        while let Some(manifest) = backlog.unread.first().copied() {
+            if let Some(made) = self.catalogue.captures.manifest(&manifest)? {
+                match self.catalogue.blobs().read_verified(manifest).await {
+                    Ok(block) => self.add(made.capture, &codec::links(&block).unwrap_or_default()),
+                    Err(_) => _ = backlog.absent.insert(manifest),
+                }
             }
-            tokio::task::yield_now().await;
+            backlog.unread.remove(&manifest);
+            tokio::task::coop::consume_budget().await;
         }
         Ok(())
     }
