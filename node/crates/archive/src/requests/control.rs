@@ -49,9 +49,8 @@ async fn start_due(
     followed: &FollowedSources,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    followed.update()?;
     let (mut listed, mut all) = (Vec::new(), Vec::new());
-    for (key, row) in store.scan(&REQUESTS, b"", None, usize::MAX)? {
+    for (key, row) in followed.all()? {
         all.extend(is_followed(&row).then(|| row.clone()));
         if awaits_first_listing(store, &row, now)? {
             list_again(store, jobs, &key, Cause::Schedule)?;

@@ -1,4 +1,4 @@
-//! The requests that follow a source. They are read once, and then kept current in memory from the changed rows.
+//! The requests that follow a source, and the other lists. They are read once, and then kept current in memory from the changed rows.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -43,6 +43,7 @@ struct Source {
     /// Its [`source_key`].
     key: String,
     is_known_list: bool,
+    may_follow: bool,
 }
 
 impl FollowedSources {
@@ -81,20 +82,31 @@ impl FollowedSources {
         Ok(SourceChecks { last: checks.last, next: checks.next, problem })
     }
 
-    /// Applies the changes of requests, so that they do not pile up.
-    pub(super) fn update(&self) -> Result<(), StoreError> {
-        self.rows(&mut |_| false).map(drop)
+    /// The requests that can be due for a listing, each with its key.
+    pub(super) fn all(&self) -> Result<Vec<(Vec<u8>, RequestRow)>, StoreError> {
+        let mut all = Vec::new();
+        for key in self.keys(&mut |_| true)? {
+            all.extend(self.row(&key)?.map(|row| (key, row)));
+        }
+        Ok(all)
     }
 
     fn rows(&self, is_wanted: &mut dyn FnMut(&Source) -> bool) -> Result<Vec<RequestRow>, StoreError> {
+        let mut rows = Vec::new();
+        for key in self.keys(&mut |source| source.may_follow && is_wanted(source))? {
+            rows.extend(self.row(&key)?.filter(may_follow));
+        }
+        Ok(rows)
+    }
+
+    fn keys(&self, is_wanted: &mut dyn FnMut(&Source) -> bool) -> Result<Vec<Vec<u8>>, StoreError> {
         let mut known = self.sources.lock();
         // After an error, all requests are read again.
         let sources = self.updated(known.take())?;
         let keys: Vec<_> =
             sources.iter().filter(|(_, source)| is_wanted(source)).map(|(key, _)| key.clone()).collect();
         *known = Some(sources);
-        drop(known);
-        keys.iter().filter_map(|key| self.row(key).transpose()).collect()
+        Ok(keys)
     }
 
     fn updated(&self, known: Option<Sources>) -> Result<Sources, StoreError> {
@@ -105,8 +117,14 @@ impl FollowedSources {
         };
         for key in keys {
             match self.row(&key)? {
-                Some(row) => sources
-                    .insert(key, Source { key: source_key(&row.url), is_known_list: is_known_list(&row) }),
+                Some(row) => sources.insert(
+                    key,
+                    Source {
+                        key: source_key(&row.url),
+                        is_known_list: is_known_list(&row),
+                        may_follow: may_follow(&row),
+                    },
+                ),
                 None => sources.remove(&key),
             };
         }
@@ -114,7 +132,7 @@ impl FollowedSources {
     }
 
     fn row(&self, key: &[u8]) -> Result<Option<RequestRow>, StoreError> {
-        Ok(if_readable(self.store.get(&REQUESTS, key))?.filter(may_follow))
+        Ok(if_readable(self.store.get(&REQUESTS, key))?.filter(|row| row.is_list() || may_follow(row)))
     }
 }
 
