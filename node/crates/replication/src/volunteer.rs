@@ -229,6 +229,8 @@ impl Volunteer {
         }
         let is_busy = outcome.status.activity == Activity::Fetching;
         let per_video_ms = if is_busy { BUSY_PAUSE_MS } else { IDLE_PAUSE_MS };
-        Ok((outcome.videos as u64 * per_video_ms, contact.next_round(outcome.videos)))
+        // No event reports freed disk space.
+        let latest = if outcome.status.activity == Activity::NoSpace { ROUND } else { Duration::MAX };
+        Ok((outcome.videos as u64 * per_video_ms, contact.next_round(outcome.videos).min(latest)))
     }
 }
