@@ -214,8 +214,14 @@ impl Library {
     /// Whether a capture has no pack yet, and its file could be written as it arrives.
     #[boxed]
     pub async fn takes_mapped(&self, manifest: &Manifest) -> Result<bool, Failure> {
+        Ok(!self.deps.blobs.packs().index().has_file(&PackId::of(manifest))
+            && self.can_use_maps(manifest).await?)
+    }
+
+    /// The same, as if the capture had no pack.
+    #[boxed]
+    pub async fn can_use_maps(&self, manifest: &Manifest) -> Result<bool, Failure> {
         Ok(has_plausible_originals(manifest)
-            && !self.deps.blobs.packs().index().has_file(&PackId::of(manifest))
             && partial::are_possible(&self.deps.blobs)
             && self.has_files().await?)
     }

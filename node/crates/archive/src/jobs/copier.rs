@@ -18,7 +18,7 @@ use horahora_storage::{
     blobs::{
         journal::Journal,
         packs::{
-            PackId,
+            Hint, PackId,
             partial::{PartialFiles, complete_files},
         },
     },
@@ -94,7 +94,8 @@ impl Copier {
         let Transfer { cid, manifest, source, job, .. } = transfer;
         let _copying = self.lock_of(manifest.capture).lock_owned().await;
         if is_concealed(&self.deps.catalogue, &cid, manifest)? {
-            Box::pin(self.concealed.receive(transfer, &wanted)).await?;
+            let spared = Box::pin(self.spared_if_lacking(transfer)).await?;
+            Box::pin(self.concealed.receive(transfer, &spared, &wanted)).await?;
         }
         if Box::pin(self.copy_by_maps(transfer, &wanted)).await? {
             return Ok(());
@@ -174,14 +175,9 @@ impl Copier {
         {
             return Ok(false);
         }
-        let Some(hint) = self.fetcher.hint(job, source, manifest).await else { return Ok(false) };
+        let Some(hint) = self.hint(transfer, |blob| !blobs.has(&blob.cid)).await else { return Ok(false) };
         let mapped: BTreeSet<Cid> = hint.segments().collect();
         fetched.retain(|blob| !mapped.contains(&blob.cid));
-        // Segments that the holder has not mapped would travel beside the originals.
-        let is_missing = |blob: &Blob| !mapped.contains(&blob.cid) && !blobs.has(&blob.cid);
-        if !repackage::makeable_if(&self.deps, &cid, manifest, is_missing).is_empty() {
-            return Ok(false);
-        }
         let Some(files) = PartialFiles::open(blobs, manifest, Some(&hint)).await? else { return Ok(false) };
         self.fetcher.fetch_into(Some(&files), job, source, fetched, &wanted).await?;
         let _turn = self.cutting.lock().await;
@@ -201,6 +197,25 @@ impl Copier {
         }
         tracing::info!(video = %manifest.video, "could not use the maps of another node, so the segments are cut: {failure}");
         Ok(false)
+    }
+
+    /// The maps of a holder, unless missing segments that it has not mapped would travel beside the originals.
+    async fn hint(&self, transfer: Transfer<'_>, is_missing: impl Fn(&Blob) -> bool) -> Option<Hint> {
+        let Transfer { cid, manifest, source, job, .. } = transfer;
+        let hint = self.fetcher.hint(job, source, manifest).await?;
+        let mapped: BTreeSet<Cid> = hint.segments().collect();
+        let is_unmapped = |blob: &Blob| !mapped.contains(&blob.cid) && is_missing(blob);
+        repackage::makeable_if(&self.deps, &cid, manifest, is_unmapped).is_empty().then_some(hint)
+    }
+
+    /// The blobs that a node without the video would not fetch. Such a node asks for maps, so this one does too.
+    async fn spared_if_lacking(&self, transfer: Transfer<'_>) -> Result<BTreeSet<Cid>, Failure> {
+        if self.library.can_use_maps(transfer.manifest).await?
+            && let Some(hint) = self.hint(transfer, |_| true).await
+        {
+            return Ok(hint.segments().collect());
+        }
+        Ok(repackage::makeable_if(&self.deps, &transfer.cid, transfer.manifest, |_| true))
     }
 
     /// `None` if the video is not wanted. While the folder is open a deletion is refused, because it would miss the segments that

@@ -1,6 +1,9 @@
 //! Transfers data that only a private video has here, so that the sender cannot tell. It is not stored twice.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use futures::{StreamExt, stream};
 use horahora_ledger::events::Step;
@@ -12,7 +15,6 @@ use super::Transfer;
 use crate::jobs::{
     Deps, WITHDRAWN,
     fetch_blobs::{AT_ONCE, failure},
-    repackage,
 };
 
 #[derive(Debug)]
@@ -27,22 +29,24 @@ impl ConcealedCopies {
         Self { deps: deps.clone(), progress: Mutex::default() }
     }
 
-    /// Receives the stored blobs that a node without them would fetch. They then count for the manifest.
+    /// Receives the stored blobs that a node without them would fetch: all but the `spared` ones. They then count
+    /// for the manifest.
     pub(super) async fn receive(
         &self,
         transfer: Transfer<'_>,
+        spared: &BTreeSet<Cid>,
         wanted: impl Fn() -> Result<bool, Failure>,
     ) -> Result<(), Failure> {
         let Transfer { cid, manifest, source, job, .. } = transfer;
         let Deps { blobs, catalogue, events, fetch, quiet_hours, .. } = &*self.deps;
-        let makeable = repackage::makeable_if(&self.deps, &cid, manifest, |_| true);
+        // The spared blobs stay in the list, because the next attempt may spare others.
         let mut all = manifest.blobs();
-        all.retain(|blob| !makeable.contains(&blob.cid));
+        let size = |blob: Blob| if spared.contains(&blob.cid) { 0 } else { blob.bytes };
         let skipped = self.progress.lock().remove(&cid).unwrap_or(0).min(all.len());
-        let total: u64 = all.iter().map(|blob| blob.bytes).sum();
-        let mut bytes: u64 = all.drain(..skipped).map(|blob| blob.bytes).sum();
+        let total: u64 = all.iter().copied().map(size).sum();
+        let mut bytes: u64 = all.drain(..skipped).map(size).sum();
         let one = async |blob: Blob| {
-            if blobs.has(&blob.cid) {
+            if blobs.has(&blob.cid) && !spared.contains(&blob.cid) {
                 quiet_hours.over().await;
                 // Success would let the caller count the blobs.
                 if !wanted()? {
@@ -50,7 +54,7 @@ impl ConcealedCopies {
                 }
                 fetch.for_copy(blob, source).await.map_err(failure)?;
             }
-            Ok::<_, Failure>(blob.bytes)
+            Ok::<_, Failure>(size(blob))
         };
         let (mut receiving, mut done) = (stream::iter(all).map(one).buffered(AT_ONCE), skipped);
         while let Some(received) = receiving.next().await {
