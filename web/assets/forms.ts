@@ -9,6 +9,10 @@ export function startForms(): void {
     const button = event.target instanceof Element ? event.target.closest("button") : null;
     if (event.detail > 1 && button?.type === "submit" && button.form?.enctype === "multipart/form-data") event.preventDefault();
   });
+  // After Back, the user means to send a form again.
+  addEventListener("pageshow", (event) => {
+    if (event.persisted) renewAll();
+  });
   let checked: HTMLFormElement | undefined;
   // Listeners of the window run after those that send a form in the background.
   addEventListener("submit", (event) => {
@@ -49,7 +53,14 @@ export async function send(form: HTMLFormElement, button: HTMLButtonElement): Pr
 /** Lets a form that stays on the page take effect again with the same input. */
 export function renew(form: HTMLFormElement): void {
   delete form.dataset["refused"];
-  form.querySelector("[name=_once]")?.setAttribute("value", crypto.getRandomValues(new Uint32Array(4)).join(""));
+  form.classList.remove("err");
+  renewAll();
+}
+
+/** An update of the page can turn one form into another, so all need a new value. Forms whose result is unknown keep theirs. */
+function renewAll(): void {
+  const once = crypto.getRandomValues(new Uint32Array(4)).join("");
+  for (const field of document.querySelectorAll("form:not([aria-busy], [data-refused], .err) [name=_once]")) field.setAttribute("value", once);
 }
 
 export function hasNewText(form: Element): boolean {

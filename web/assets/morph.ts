@@ -68,7 +68,8 @@ export function isWritten(place: ParentNode): boolean {
 function attributes(old: Element, next: Element): void {
   // The reader opens <details>, and scripts place menus. The server's version must not overwrite them. Browsers keep typed values
   // themselves. With a new `_once`, the second click of a double click would count as another form.
-  const kept = (name: string): boolean => name === "style" || name === "data-up" || (name === "open" && old.nodeName === "DETAILS") || (name === "value" && [old, next].every((field) => field.matches("[name=_once]")));
+  const isOnce = [old, next].every((field) => field.matches("[name=_once]"));
+  const kept = (name: string): boolean => name === "style" || name === "data-up" || (name === "open" && old.nodeName === "DETAILS") || (name === "value" && isOnce);
   for (const { name } of Array.from(old.attributes)) {
     if (!next.hasAttribute(name) && !kept(name)) old.removeAttribute(name);
   }
