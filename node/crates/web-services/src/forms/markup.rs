@@ -12,7 +12,6 @@ pub(super) type Field = (String, String);
 pub(super) struct Page {
     /// The forms that change something.
     pub(super) forms: Vec<Form>,
-    pub(super) login_links: Vec<Tag>,
     /// The first error message, with the `<details>` around it.
     pub(super) alert: Option<(Tag, Vec<Tag>)>,
     pub(super) has_autofocus: bool,
@@ -214,7 +213,6 @@ impl Reader {
 
     fn start_other(&mut self, tag: Tag) {
         match tag.name.as_str() {
-            "a" if tag.get("href") == Some("/login") => self.page.login_links.push(tag),
             "details" => self.folds.push(tag),
             "dialog" => self.dialog = Some(tag.span.start),
             "select" => self.select = Some((tag, self.controls.len())),

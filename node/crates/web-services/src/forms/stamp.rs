@@ -20,6 +20,7 @@ use crate::{
 const ONCE: &str = "_once";
 const STAMP: &str = "_form";
 const CONFIRMED: &str = "_confirmed";
+const LOGIN_LINK: &str = r#"href="/login""#;
 
 /// The facts about a form that its fields do not show.
 #[derive(Debug, Serialize, Deserialize)]
@@ -115,6 +116,11 @@ impl Submission {
     }
 }
 
+/// Whether a page has a form besides that for the language. This is much faster than parsing it.
+pub(super) fn has_forms(html: &str) -> bool {
+    html.matches(r#"method="post""#).count() > html.matches(r#"action="/language" method="post""#).count()
+}
+
 /// Stamps the forms of a page, and lets its Log in links return to it.
 pub(super) fn add(html: &str, page: &Page, source: &Source, account: Option<&str>) -> String {
     let (mut changes, once) = (Changes::default(), HEXLOWER.encode(&clock::random::<16>()));
@@ -129,8 +135,10 @@ pub(super) fn add(html: &str, page: &Page, source: &Source, account: Option<&str
     };
     if let Some(address) = source.address().filter(is_destination) {
         let href = format!("/login?{}", encode(&[("next".to_owned(), address.to_owned())]));
-        for link in &page.login_links {
-            changes.set(link, &[("href", Some(href.as_str()))]);
+        // A user's text can have the same characters, but not inside a tag.
+        let is_in_tag = |at: &usize| html[..*at].rfind('<') > html[..*at].rfind('>');
+        for at in html.match_indices(LOGIN_LINK).map(|(at, _)| at).filter(is_in_tag) {
+            changes.replace(at..at + LOGIN_LINK.len(), format!(r#"href="{href}""#));
         }
     }
     changes.apply(html)
@@ -183,6 +191,15 @@ fn json(value: &impl Serialize) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_page_with_only_the_language_form_gets_its_login_link_and_keeps_its_text() {
+        let rest = r#"<p>href="/login"</p><form action="/language" method="post"></form>"#;
+        let html = format!(r#"<a href="/login">Log in</a>{rest}"#);
+        assert!(!has_forms(&html) && has_forms(&format!(r#"{html}<form method="post"></form>"#)));
+        let html = add(&html, &Page::default(), &Source::Address("/a".to_owned()), None);
+        assert_eq!(html, format!(r#"<a href="/login?next=%2Fa">Log in</a>{rest}"#));
+    }
 
     #[test]
     fn only_the_marked_button_asks_and_no_secret_is_carried_on() {
