@@ -106,8 +106,8 @@ horahora_web_services::services! {
 
 pub(crate) async fn join(joining: Joining, body: Body<Ticket>) -> Result<Response, ApiError> {
     let Ticket { ticket, links, budget, encrypted_copies } = body.read("bad-ticket")?;
-    joining.budgets.set_for_ticket(&ticket, budget).await?;
-    let admission = joining.memberships.join(&ticket, links == Some(true)).await?;
+    let join = joining.memberships.join(&ticket, links == Some(true));
+    let admission = joining.budgets.join_with(&ticket, budget, join).await?;
     joining.encrypted_copies.agree_by_joining(&ticket, encrypted_copies);
     match admission {
         Admission::Joined(group) => {

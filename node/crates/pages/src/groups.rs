@@ -222,8 +222,9 @@ pub(crate) async fn join(
 }
 
 async fn join_as_person(services: &Joining, form: &JoinForm) -> Result<Admission, ApiError> {
-    services.budgets.set_for_ticket(&form.ticket, parse_budget(&form.budget)?).await?;
-    let admission = services.memberships.join(&form.ticket, form.links.is_some()).await?;
+    let budget = parse_budget(&form.budget)?;
+    let join = services.memberships.join(&form.ticket, form.links.is_some());
+    let admission = services.budgets.join_with(&form.ticket, budget, join).await?;
     let named = box_answer(form.offers_encrypted_copies.as_deref(), form.encrypted_copies.as_deref());
     services.encrypted_copies.agree_by_joining(&form.ticket, named);
     Ok(admission)

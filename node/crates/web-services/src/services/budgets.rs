@@ -116,15 +116,25 @@ impl Budgets {
         self.store(&view.id, bytes).await
     }
 
-    /// Sets the budget for the group of a ticket before the node joins, so that it applies to the first download.
-    #[boxed]
-    pub async fn set_for_ticket(&self, ticket: &str, bytes: Option<u64>) -> Result<(), ApiError> {
+    /// Joins the group of a ticket with a budget that already applies to the first download. A refusal restores the earlier one.
+    pub async fn join_with<T: Send>(
+        &self,
+        ticket: &str,
+        bytes: Option<u64>,
+        join: impl Future<Output = Result<T, ApiError>> + Send,
+    ) -> Result<T, ApiError> {
         if bytes.is_none() || ReplyCode::is_meant(ticket) {
-            return Ok(());
+            return join.await;
         }
         let (_, ticket) = membership::read_ticket(ticket)?;
         let invite = ticket.invite().map_err(horahora_ledger::feeds::MembershipError::from)?;
-        self.store(&invite.group, bytes).await
+        let earlier = self.catalogue.budgets.get(&invite.group);
+        self.store(&invite.group, bytes).await?;
+        let joined = join.await;
+        if joined.is_err() {
+            self.store(&invite.group, earlier).await?;
+        }
+        joined
     }
 
     async fn store(&self, group: &GroupId, bytes: Option<u64>) -> Result<(), ApiError> {
