@@ -1,6 +1,9 @@
 //! The behaviour that all forms share, as a browser without scripts meets it.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    path::Path,
+};
 
 use horahora_testnet::{
     cluster::{Node, fixture},
@@ -37,12 +40,12 @@ const NOT_REACHED: [(&str, &str); 7] = [
          /groups/{group}/cookies /groups/{group}/copies /watch/{video}/keep /watch/{video}/let-go",
     ),
     (
-        "the form needs a missing, changed, waiting or reported video",
+        "the form needs a missing, changed, slow, waiting or reported video",
         "/archive/{request}/missing /safety /changed-videos /wanted /wanted/{video}/remove /find/{video} \
          /find/{video}/keep /find/{video}/open-network /watch/{video}/import-next /watch/{video}/versions \
          /watch/{video}/deletion /watch/{video}/details /watch/{video}/look /moderate/uploads \
          /moderate/reports /moderate/suggested-links /upload/{upload} /groups/{group}/wanted/{video} \
-         /groups/{group}/wanted/{video}/decision",
+         /groups/{group}/wanted/{video}/decision /settings/storage",
     ),
     (
         "the form needs another role or kind of group",
@@ -172,7 +175,7 @@ async fn every_form_behaves() {
     admin.form("/lists", &[("do", "make"), ("name", "Night")]).await;
     admin.send(Method::POST, "/api/v1/videos/niconico%3Asm1/comments", &json!({ "text": "Boiling" })).await;
 
-    let buttons = find_buttons(&admin, &group).await;
+    let buttons = find_buttons(&admin, &group, dir.path()).await;
     let mut faults = Vec::new();
     for path in
         paths("POST").into_iter().filter(|path| !path.starts_with("/api/") && !path.starts_with("/media/"))
@@ -198,9 +201,11 @@ async fn every_form_behaves() {
 }
 
 /// Follows the links to each kind of page. Returns each kind of button, by its route and value, with the address of its page.
-async fn find_buttons(admin: &Browser<'_>, group: &str) -> BTreeMap<String, (String, Button)> {
+async fn find_buttons(admin: &Browser<'_>, group: &str, dir: &Path) -> BTreeMap<String, (String, Button)> {
     let (pages, forms) = (paths("GET"), paths("POST"));
     let mut queue: VecDeque<_> = pages.iter().filter(|path| !path.contains('{')).cloned().collect();
+    // Only a folder with videos has the Import button.
+    queue.push_front(format!("/add/folder?dir={}", dir.display()));
     queue.extend([group.to_owned(), "/watch/niconico%3Asm1".to_owned()]);
     let (mut visited, mut buttons) = (BTreeSet::new(), BTreeMap::new());
     while let Some(address) = queue.pop_front() {
@@ -222,9 +227,10 @@ async fn find_buttons(admin: &Browser<'_>, group: &str) -> BTreeMap<String, (Str
             let name = format!("{route} {}={} {section}", attribute("name"), attribute("value"));
             buttons.entry(name).or_insert((address.clone(), button));
         }
-        let links = page.html.split("href=\"").skip(1).filter_map(|rest| rest.split(['"', '#']).next());
-        let links = links.map(|link| link.replace("&amp;", "&").replace("&#38;", "&"));
-        queue.extend(links.filter(|link| link.starts_with('/') && !link.starts_with("//")));
+        let html = page.html.replace("&amp;", "&").replace("&#38;", "&");
+        let links = html.split("href=\"").skip(1).filter_map(|rest| rest.split(['"', '#']).next());
+        queue
+            .extend(links.filter(|link| link.starts_with('/') && !link.starts_with("//")).map(str::to_owned));
     }
     buttons
 }
