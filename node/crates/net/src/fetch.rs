@@ -43,6 +43,7 @@ pub use arrivals::{Arrival, Arrivals};
 pub use elsewhere::{find_captures, find_captures_at};
 pub use encrypted::EncryptedSource;
 pub use holders::Answers;
+pub use maps::find_hint;
 pub use outside::{find_outside, has_outside_copy};
 pub use proofs::{BlobProof, Piece, Proofs, Unanswered, first_batch};
 pub use remake::remake;

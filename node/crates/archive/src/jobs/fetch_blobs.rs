@@ -7,7 +7,7 @@ use std::sync::{
 
 use futures::{StreamExt, stream};
 use horahora_ledger::events::Step;
-use horahora_net::fetch::{FetchError, Source};
+use horahora_net::fetch::{FetchError, Source, find_hint};
 use horahora_protocol::manifest::{Blob, Manifest};
 use horahora_storage::{
     blobs::packs::{Hint, partial::PartialFiles},
@@ -50,7 +50,7 @@ impl BlobFetcher {
             self.deps.events.progress(text, 0.0, Step::Paused { message: period.to_string() });
         }
         self.deps.quiet_hours.over().await;
-        self.deps.fetch.hint(manifest, source).await
+        find_hint(&self.deps.fetch, manifest, source).await
     }
 
     /// Like [`BlobFetcher::fetch_all`], but the chunks of `files` are written into them, also those that are on this node. After
