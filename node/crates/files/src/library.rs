@@ -236,7 +236,7 @@ impl Library {
     ) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
         if !self.takes_mapped(manifest).await? {
-            return Err(Failure::new(Code::Transient, "The video was stored in another way meanwhile."));
+            return Err(Failure::new(Code::Transient, "the video was stored in another way meanwhile"));
         }
         builder.take(manifest, file, journal).await?;
         self.remove_partial(manifest, true).await

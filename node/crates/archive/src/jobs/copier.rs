@@ -184,7 +184,7 @@ impl Copier {
         let Some((mut folder, journal)) = self.open_folder(&cid, &wanted).await? else { return Ok(true) };
         let stored = match files.verify(hint).await {
             Ok(Some(file)) => self.library.add_mapped(manifest, file, &journal).await,
-            Ok(None) => Err(Failure::new(Code::Damaged, "The maps do not fit the file.")),
+            Ok(None) => Err(Failure::new(Code::Damaged, "the maps do not fit the file")),
             Err(error) => Err(error.into()),
         };
         drop(journal);

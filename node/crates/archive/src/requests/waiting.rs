@@ -285,7 +285,7 @@ impl Numbers {
         if let Some(number) = self.0.get(text) {
             return *number;
         }
-        let number = u32::try_from(self.0.len()).expect("so many texts do not fit into memory");
+        let number = u32::try_from(self.0.len()).expect("four billion texts do not fit into memory");
         self.0.insert(text.to_owned(), number);
         number
     }

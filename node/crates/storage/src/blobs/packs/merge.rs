@@ -103,7 +103,7 @@ pub(super) struct Merger {
     waiting: BTreeMap<Cid, (usize, Bytes)>,
     runs_done: usize,
     literals_done: usize,
-    /// Of all written bytes.
+    /// Hashes all written bytes.
     hasher: blake3::Hasher,
 }
 
