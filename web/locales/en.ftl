@@ -1191,6 +1191,7 @@ nodes-login = <b>Only an admin can invite members or join groups.</b> <code>hora
 friends = Groups
 friends-trouble = Help with connecting
 friends-group-name = { $name } and friends
+friends-group-short-name = Friends
 friends-enter-code = Enter a code
 friends-partly = Partly connected
 friends-absent-rest = A member's copies no longer count after three days offline. Ask the member to start their node.

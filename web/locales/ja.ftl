@@ -1104,6 +1104,7 @@ nodes-login = <b>メンバーの招待とグループへの参加は管理者の
 friends = グループ
 friends-trouble = 接続できないとき
 friends-group-name = { $name } と友達
+friends-group-short-name = 友達
 friends-enter-code = コードを入力
 friends-partly = 一部接続中
 friends-absent-rest = 3 日を超えてオフラインのメンバーのコピーは数えません。メンバーにノードを起動してもらってください。

@@ -1104,6 +1104,7 @@ nodes-login = <b>只有管理员能邀请成员或加入群组。</b><code>horah
 friends = 群组
 friends-trouble = 连接帮助
 friends-group-name = { $name } 和好友
+friends-group-short-name = 好友
 friends-enter-code = 输入邀请码或回复码
 friends-partly = 部分已连接
 friends-absent-rest = 成员离线超过三天后，其副本不再计入。请让该成员启动节点。

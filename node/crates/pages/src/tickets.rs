@@ -249,7 +249,7 @@ async fn private_group(
 /// The node's name tells the group apart from the friend's other groups.
 fn default_name(node_name: &str) -> String {
     let name = tr("friends-group-name").with("name", node_name).to_string();
-    if name.len() <= NAME_BYTES { name } else { tr("friends").into() }
+    if name.len() <= NAME_BYTES { name } else { tr("friends-group-short-name").into() }
 }
 
 #[cfg(test)]
