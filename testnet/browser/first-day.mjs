@@ -77,6 +77,7 @@ await eve.page.waitForFunction(() => document.querySelector("section.player vide
 // An empty group explains what to do.
 await ada.page.goto(new URL("/friends", options.login).href);
 await ada.page.getByText("Create a group").click();
+await ada.page.getByRole("radio", { name: "Private group" }).check();
 await ada.page.getByLabel("Group name").fill("Later");
 await ada.page.getByRole("button", { name: "Create", exact: true }).click();
 await ada.page.getByRole("heading", { name: "Later", exact: true }).waitFor();

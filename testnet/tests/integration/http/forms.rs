@@ -49,7 +49,8 @@ const NOT_REACHED: [(&str, &str); 7] = [
     ),
     (
         "the form needs another role or kind of group",
-        "/suggested-links /groups/{group}/viewers /groups/{group}/bring /groups/{group}/lists/{list}",
+        "/suggested-links /watch/{video}/hide /groups/{group}/viewers /groups/{group}/bring \
+         /groups/{group}/lists/{list}",
     ),
 ];
 
