@@ -18,7 +18,7 @@ pub struct Process {
     pub name: String,
     pub parent: u32,
     pub own_s: f64,
-    /// Of child processes that ended.
+    /// Processor seconds of child processes that ended.
     pub children_s: f64,
 }
 

@@ -61,7 +61,7 @@ enum Program {
 #[derive(Debug, Serialize)]
 struct CopyCost {
     version: String,
-    /// Of both nodes and their children, from the join until both are idle.
+    /// Processor seconds of both nodes and their children, from the join until both are idle.
     cpu_s: f64,
     sender_s: f64,
     receiver_s: f64,
