@@ -1,10 +1,10 @@
 // The script's part of all forms. The server does the rest, also for browsers without scripts.
 
-import { LANGUAGE, word } from "./words";
+import { PAGE_HEADERS, word } from "./words";
 
 /** Guards the forms that lead to another page. */
 export function startForms(): void {
-  // The server cannot recognise the repeat of a form with files.
+  // The server cannot recognise the repeat of a form with large files.
   document.addEventListener("click", (event) => {
     const button = event.target instanceof Element ? event.target.closest("button") : null;
     if (event.detail > 1 && button?.type === "submit" && button.form?.enctype === "multipart/form-data") event.preventDefault();
@@ -38,7 +38,7 @@ export async function send(form: HTMLFormElement, button: HTMLButtonElement): Pr
   form.querySelector(".refusal")?.remove();
   form.ariaBusy = "true";
   try {
-    const response = await fetch(form.action, { method: "POST", body, headers: { accept: "text/html", ...LANGUAGE }, redirect: "manual" });
+    const response = await fetch(form.action, { method: "POST", body, headers: { accept: "text/html", ...PAGE_HEADERS }, redirect: "manual" });
     const reason = response.status >= 400 ? await reasonOf(response) : undefined;
     if (!reason) return response;
     refuse(form, reason, response.status === 401);
@@ -71,7 +71,8 @@ export function hasNewText(form: Element): boolean {
 async function reasonOf(response: Response): Promise<string | undefined> {
   const text = await response.text();
   if (response.headers.get("content-type")?.includes("json")) return (JSON.parse(text) as { message?: string }).message;
-  const reason = new DOMParser().parseFromString(text, "text/html").querySelector("#say-it [role=alert], .blank > h1 + p")?.textContent;
+  const page = new DOMParser().parseFromString(text, "text/html");
+  const reason = (page.querySelector("#say-it [role=alert], .blank > h1 + p") ?? page.querySelector("main [role=alert]"))?.textContent;
   if (response.status >= 502 && response.status <= 504) return reason ?? word("formNotSent");
   return response.status === 409 || response.status === 507 ? undefined : (reason ?? undefined);
 }

@@ -1,6 +1,6 @@
 // Shows under the field of the Add dialog what a link leads to, before it is sent.
 
-import { LANGUAGE } from "./words";
+import { PAGE_HEADERS } from "./words";
 
 /** Pause after the last key press before the link is checked. */
 const PAUSE_MS = 250;
@@ -40,7 +40,7 @@ async function inspect(field: HTMLInputElement, hint: HTMLElement, steps: string
   try {
     for (const step of steps) {
       if (field.ariaInvalid) return;
-      const response = await fetch(`/api/v1/inspect?url=${encodeURIComponent(url)}${step}`, { headers: LANGUAGE });
+      const response = await fetch(`/api/v1/inspect?url=${encodeURIComponent(url)}${step}`, { headers: PAGE_HEADERS });
       if (!response.ok || field.value.trim() !== url) return;
       const found = (await response.json()) as Inspected;
       const link = Object.assign(document.createElement("a"), { href: `/watch/${encodeURIComponent(found.id)}`, textContent: found.says });

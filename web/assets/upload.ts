@@ -6,7 +6,7 @@ import { type DetailedError, Upload } from "tus-js-client";
 import type { Chosen } from "./chosen-files";
 import { chosenPicture, offerFrames } from "./frames";
 import { change } from "./still";
-import { LANGUAGE, word } from "./words";
+import { PAGE_HEADERS, word } from "./words";
 
 const PIECE_BYTES = 8 << 20;
 /** The node's limit. It would close the connection of a much larger request, and the browser would miss the reason. */
@@ -131,7 +131,7 @@ class Sending {
       endpoint: "/api/v1/uploads",
       chunkSize: PIECE_BYTES,
       retryDelays: RETRIES_MS,
-      headers: LANGUAGE,
+      headers: PAGE_HEADERS,
       // The node takes the title from the file.
       metadata: { filename: this.file.name, details: "file", group: this.group },
       removeFingerprintOnSuccess: true,
@@ -171,7 +171,7 @@ class Sending {
   private async sendSubtitles(): Promise<void> {
     for (const { file, suffix } of [...this.subtitles]) {
       const address = `/upload/${this.id}/subtitles?suffix=${encodeURIComponent(suffix)}`;
-      const response = await fetch(address, { method: "POST", headers: LANGUAGE, body: file.slice(0, SUBTITLES_BYTES + 1) });
+      const response = await fetch(address, { method: "POST", headers: PAGE_HEADERS, body: file.slice(0, SUBTITLES_BYTES + 1) });
       if (isTemporary(response.status)) throw new Error(response.statusText);
       this.subtitles.shift();
       if (response.ok) this.sentSubtitles++;
@@ -300,7 +300,7 @@ async function describe(form: HTMLFormElement): Promise<void> {
 }
 
 async function send(address: string, method: string, type: string, body: BodyInit): Promise<void> {
-  const answer = await fetch(address, { method, headers: { "content-type": type, ...LANGUAGE }, body }).catch(() => null);
+  const answer = await fetch(address, { method, headers: { "content-type": type, ...PAGE_HEADERS }, body }).catch(() => null);
   if (!answer) throw new Error(word("addNotSent"));
   if (!answer.ok) throw new Error(message(await answer.text()) ?? answer.statusText);
 }

@@ -7,5 +7,7 @@ export function word(name: string, values: Record<string, string | number> = {})
   return (said ?? name).replace(/\{(\w+)\}/g, (_, key: string) => String(values[key] ?? ""));
 }
 
-/** Header for requests to the API, so that error messages have the language of the page. */
-export const LANGUAGE = { "x-horahora-language": document.documentElement.lang };
+const { lang, dataset } = document.documentElement;
+
+/** Headers for requests to the API. Errors get the page's language, and the node refuses a change after a login as somebody else. */
+export const PAGE_HEADERS: Record<string, string> = { "x-horahora-language": lang, ...(dataset["account"] ? { "x-horahora-account": dataset["account"] } : {}) };

@@ -1,6 +1,6 @@
 // H.264 and AAC that the node encodes during playback, for devices that cannot play the original.
 
-import { LANGUAGE } from "../words";
+import { PAGE_HEADERS } from "../words";
 
 const NOTE_MS = 20_000;
 
@@ -56,7 +56,7 @@ export function noteSlowNode(section: HTMLElement): void {
   button?.addEventListener("click", async () => {
     clearTimeout(timer);
     const path = (section.dataset["view"] ?? "").replace(/view$/, "prepare");
-    const response = await fetch(path, { method: "POST", headers: { ...LANGUAGE, "content-type": "application/json" }, body: "{}" });
+    const response = await fetch(path, { method: "POST", headers: { ...PAGE_HEADERS, "content-type": "application/json" }, body: "{}" });
     const body = (await response.json()) as { message?: string };
     text.textContent = response.ok ? (button.dataset["done"] ?? "") : (body.message ?? text.textContent);
     button.hidden = true;

@@ -7,7 +7,7 @@ use axum::{
     Router,
     body::{Body, to_bytes},
     extract::{ConnectInfo, Request, State},
-    http::{Extensions, HeaderMap, HeaderName, Method, StatusCode, Uri, header, request::Parts},
+    http::{Extensions, HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header, request::Parts},
     middleware::Next,
     response::{Html, IntoResponse, Response},
 };
@@ -24,7 +24,8 @@ use crate::{
     },
     error::{ApiError, PageError},
     forms::{
-        answers::{Answer, Answers},
+        answers::{Answer, Answers, started_session},
+        changes::Touched,
         markup::{Field, Page},
         stamp::{Question, Source, Submission, digest},
     },
@@ -38,6 +39,7 @@ use crate::{
 
 mod answers;
 mod changes;
+mod files;
 mod markup;
 mod refill;
 mod stamp;
@@ -45,6 +47,8 @@ mod stamp;
 /// The limit of axum's `Form`, so that no form is refused that its handler would accept.
 const MAX_FORM_BYTES: usize = 2 << 20;
 const LOGIN_NEEDED: &str = "login-needed";
+/// The header in which a script names the account of its page.
+const PAGE_ACCOUNT: &str = "x-horahora-account";
 
 /// The state of [`handle`].
 #[derive(Debug, Clone)]
@@ -53,34 +57,55 @@ pub struct Forms {
     /// The routes behind their access checks. They show the page of a form again.
     pages: Router,
     answers: Arc<Answers>,
+    touched: Arc<Touched>,
 }
 
 impl Forms {
     pub fn new(state: Arc<AppState>, pages: Router) -> Self {
-        Self { state, pages, answers: Arc::default() }
+        Self { state, pages, answers: Arc::default(), touched: Arc::default() }
     }
 }
 
 /// Stamps the forms that a browser gets, and receives them. Requests of programs pass unchanged.
 #[boxed]
 pub async fn handle(State(forms): State<Forms>, request: Request, next: Next) -> Response {
+    if !request.method().is_safe()
+        && let Some(of_page) = request.headers().get(PAGE_ACCOUNT).and_then(|id| id.to_str().ok())
+        && account_of(&forms.state, request.headers()).is_some_and(|account| account != digest(&of_page))
+    {
+        return with_other_account();
+    }
     if !text_of(request.headers(), header::ACCEPT).contains("text/html") {
         return next.run(request).await;
     }
     let (head, body) = request.into_parts();
     let visit = Visit::new(forms, &head);
     let state = Arc::clone(&visit.forms.state);
-    if !is_own_form(&state, &head) {
-        return visit.pass_on(Request::from_parts(head, body), next).await;
-    }
-    let Ok(bytes) = to_bytes(body, MAX_FORM_BYTES).await else {
-        let error = ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", "The form is too large.");
-        return error.into_response();
+    let (sent, body) = match encoding_of_own_form(&state, &head) {
+        Some("application/x-www-form-urlencoded") => {
+            let Ok(bytes) = to_bytes(body, MAX_FORM_BYTES).await else {
+                let error =
+                    ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", "The form is too large.");
+                return error.into_response();
+            };
+            (Submission::parse(&bytes), Body::from(bytes))
+        }
+        Some("multipart/form-data") => {
+            match Submission::parse(head.uri.query().unwrap_or_default().as_bytes()) {
+                Some(sent) => {
+                    let (start, body) = files::peek(&head, body).await;
+                    (Some(sent.with_files(start)), body)
+                }
+                None => (None, body),
+            }
+        }
+        _ => (None, body),
     };
-    match Submission::parse(&bytes) {
+    let request = Request::from_parts(head, body);
+    match sent {
         // The second click of a double click disconnects the first one, whose answer it needs.
-        Some(sent) => run_to_the_end(&state, async move { visit.receive(&sent, head, next).await }).await,
-        None => visit.pass_on(Request::from_parts(head, Body::from(bytes)), next).await,
+        Some(sent) => run_to_the_end(&state, async move { visit.receive(&sent, request, next).await }).await,
+        None => visit.pass_on(request, next).await,
     }
 }
 
@@ -98,8 +123,7 @@ struct Visit {
 
 impl Visit {
     fn new(forms: Forms, head: &Parts) -> Self {
-        let caller = forms.state.auth.who(&head.headers);
-        let user = caller.person.map(|user| user.id.to_string()).unwrap_or_default();
+        let account = account_of(&forms.state, &head.headers);
         let mut extensions = Extensions::new();
         if let Some(client) = head.extensions.get::<ConnectInfo<SocketAddr>>() {
             extensions.insert(*client);
@@ -112,7 +136,7 @@ impl Visit {
             uri: head.uri.clone(),
             headers: head.headers.clone(),
             extensions,
-            account: caller.rank.map(|_| digest(&user)),
+            account,
             is_get: head.method == Method::GET,
         }
     }
@@ -126,25 +150,26 @@ impl Visit {
         self.stamped(read(response).await, &source).await.into_response()
     }
 
-    async fn receive(&self, sent: &Submission, mut head: Parts, next: Next) -> Response {
-        let id = digest(&(self.uri.to_string(), &sent.all));
+    async fn receive(&self, sent: &Submission, mut request: Request, next: Next) -> Response {
+        let id = sent.id(&self.uri);
         let slot = self.forms.answers.slot(&id, self.session());
         let mut first = slot.lock().await;
-        if let Some(answer) = first.clone() {
+        if let Some(answer) = first.clone().filter(|answer| self.may_repeat(answer, sent)) {
             return answer.into_response();
         }
-        if self.account.is_some() && sent.stamp.account.is_some() && self.account != sent.stamp.account {
-            let message = "This form was opened with another account.";
-            let error = ApiError::new(StatusCode::UNAUTHORIZED, LOGIN_NEEDED, message);
-            return error.with_text(tr("form-other-account")).into_response();
+        if self.account.is_some() && !self.has_account_of(sent) {
+            return with_other_account();
         }
         if let Some(question) = sent.open_question() {
             return self.ask(sent, question);
         }
         let fields = self.with_stored_values(sent).await;
-        let body = stamp::encode(&fields);
-        head.headers.insert(header::CONTENT_LENGTH, body.len().into());
-        let response = next.run(Request::from_parts(head, Body::from(body))).await;
+        if sent.files.is_none() {
+            let body = stamp::encode(&fields);
+            request.headers_mut().insert(header::CONTENT_LENGTH, body.len().into());
+            *request.body_mut() = Body::from(body);
+        }
+        let response = next.run(request).await;
         if response.status().is_client_error() || response.status().is_server_error() {
             return self.refuse(response, sent, &fields).await;
         }
@@ -158,12 +183,28 @@ impl Visit {
         answer.into_response()
     }
 
+    /// A stored answer does not outlast a login: a page can show secrets, and an ended session logs nobody in. Redirects
+    /// stay, because their form may have ended the login.
+    fn may_repeat(&self, answer: &Answer, sent: &Submission) -> bool {
+        let Some(session) = started_session(answer).filter(|session| !session.is_empty()) else {
+            return answer.status().is_redirection() || self.has_account_of(sent);
+        };
+        let cookie = HeaderValue::try_from(format!("{COOKIE}={session}")).ok();
+        let headers: HeaderMap = cookie.map(|cookie| (header::COOKIE, cookie)).into_iter().collect();
+        account_of(&self.forms.state, &headers).is_some()
+    }
+
+    /// Everybody may send the form of a visitor.
+    fn has_account_of(&self, sent: &Submission) -> bool {
+        sent.stamp.account.is_none() || sent.stamp.account == self.account
+    }
+
     /// The submitted fields. Those of a form that edits stored values get the present value, unless the user changed them.
     async fn with_stored_values(&self, sent: &Submission) -> Vec<Field> {
         let Some(edits) = &sent.stamp.edits else { return sent.fields.clone() };
         let page = Page::parse(&self.load(&edits.address).await.unwrap_or_default());
         match page.editing_form(self.uri.path()) {
-            Some(stored) => changes::merge(&sent.fields, &edits.shown, stored),
+            Some(stored) => self.forms.touched.merge(&sent.fields, edits, stored),
             None => sent.fields.clone(),
         }
     }
@@ -177,6 +218,8 @@ impl Visit {
         let (status, path) = (response.status(), self.uri.path());
         let error = response.extensions().get::<PageError>().cloned();
         let reason = match error {
+            // No page can keep a chosen file.
+            Some(error) if error.code == LOGIN_NEEDED && sent.files.is_some() => return response,
             Some(error) if error.code == LOGIN_NEEDED => return self.ask_for_login(sent),
             Some(error) => Some(error.text),
             None if is_page(&response) => None,
@@ -185,7 +228,7 @@ impl Visit {
             None => return response,
         };
         let answer = if let Some(reason) = reason {
-            let page = self.page_of(&sent.stamp.source).await;
+            let page = self.page_of(sent).await;
             let page = page.and_then(|page| refill::with_reason(&page, path, fields, &reason));
             let Some(page) = page else { return response };
             read(with_security_headers((status, Html(page)).into_response())).await
@@ -239,13 +282,14 @@ impl Visit {
         answer.map(|html| stamp::add(&html, &page, source, self.account.as_deref()))
     }
 
-    async fn page_of(&self, source: &Source) -> Option<String> {
+    async fn page_of(&self, sent: &Submission) -> Option<String> {
+        let source = &sent.stamp.source;
         match source {
             Source::Address(_) => self.load(source.address()?).await,
             Source::Answer(id) => {
                 let slot = self.forms.answers.slot(id, self.session());
                 let answer = slot.lock().await.clone();
-                answer.map(Answer::into_body)
+                answer.filter(|answer| self.may_repeat(answer, sent)).map(Answer::into_body)
             }
             Source::Unknown => None,
         }
@@ -269,11 +313,24 @@ impl Visit {
     }
 }
 
-/// Whether a request is a form without files, from a page of this node. The guard refuses those of other sites.
-fn is_own_form(state: &AppState, head: &Parts) -> bool {
-    head.method == Method::POST
-        && text_of(&head.headers, header::CONTENT_TYPE).starts_with("application/x-www-form-urlencoded")
-        && guard::check(state, Need::Anyone, &head.method, head.uri.path(), &head.headers).is_ok()
+/// Identifies the sender's account in a stamp. None for a visitor.
+fn account_of(state: &AppState, headers: &HeaderMap) -> Option<String> {
+    let caller = state.auth.who(headers);
+    let user = caller.person.map(|user| user.id.to_string()).unwrap_or_default();
+    caller.rank.map(|_| digest(&user))
+}
+
+fn with_other_account() -> Response {
+    let message = "This form was opened with another account.";
+    let error = ApiError::new(StatusCode::UNAUTHORIZED, LOGIN_NEEDED, message);
+    error.with_text(tr("form-other-account")).into_response()
+}
+
+/// None unless a page of this node has sent the request. The guard refuses those of other sites.
+fn encoding_of_own_form<'a>(state: &AppState, head: &'a Parts) -> Option<&'a str> {
+    let is_own = head.method == Method::POST
+        && guard::check(state, Need::Anyone, &head.method, head.uri.path(), &head.headers).is_ok();
+    text_of(&head.headers, header::CONTENT_TYPE).split(';').next().filter(|_| is_own)
 }
 
 /// Files have an ETag, and their bytes are sent unchanged.

@@ -2,7 +2,7 @@
 
 import type { Player } from "../player";
 import type { Comment } from "./comments";
-import { LANGUAGE, word } from "../../words";
+import { PAGE_HEADERS, word } from "../../words";
 
 interface Refusal {
   code?: string;
@@ -52,7 +52,7 @@ export function startSaying(player: Player, form: HTMLFormElement, href: string,
     try {
       const answer = await fetch(href, {
         method: "POST",
-        headers: { "content-type": "application/json", ...LANGUAGE },
+        headers: { "content-type": "application/json", ...PAGE_HEADERS },
         body: JSON.stringify(body),
       });
       if (answer.ok) {

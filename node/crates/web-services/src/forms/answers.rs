@@ -52,7 +52,7 @@ fn key(id: &str, session: &str) -> blake3::Hash {
     blake3::hash(format!("{id} {session}").as_bytes())
 }
 
-fn started_session(answer: &Answer) -> Option<&str> {
+pub(super) fn started_session(answer: &Answer) -> Option<&str> {
     let cookie = answer.headers().get(header::SET_COOKIE)?.to_str().ok()?;
     cookie.strip_prefix(COOKIE)?.strip_prefix('=')?.split(';').next()
 }

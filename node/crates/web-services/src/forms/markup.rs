@@ -114,6 +114,11 @@ impl Form {
 }
 
 impl Control {
+    /// Whether the value must not appear in a page.
+    pub(super) fn is_secret(&self) -> bool {
+        self.kind == Kind::Password || self.tag.has("data-secret")
+    }
+
     fn can_send(&self, (name, value): &Field) -> bool {
         *name == self.name
             && (matches!(self.kind, Kind::Password | Kind::Text | Kind::TextArea) || *value == self.value)

@@ -35,7 +35,7 @@ fn fill(changes: &mut Changes, form: &Form, fields: &[Field]) {
     open(changes, &form.folds);
     // Updates of the page leave this form alone.
     changes.set(&form.tag, &[("data-refused", Some(""))]);
-    for control in &form.controls {
+    for control in form.controls.iter().filter(|control| !control.is_secret()) {
         let mut values = fields.iter().filter(|(name, _)| *name == control.name).map(|(_, value)| value);
         match control.kind {
             Kind::Checkbox | Kind::Radio | Kind::Option => {
@@ -71,23 +71,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_refused_form_opens_with_its_input_and_without_its_password() {
+    fn only_the_refused_form_opens_with_its_input_and_without_its_secrets() {
         let form = |id: u32| {
             format!(
                 r#"<details><form action="/a#b" method="post" id="f{id}"><input type="hidden" name="id" value="{id}">
-                <textarea name="text">old</textarea><input type="password" name="password">
+                <textarea name="text">old</textarea><input type="password" name="password"><input name="key" data-secret>
                 <input type="checkbox" name="box" checked></form></details><input name="title" form="f{id}">"#
             )
         };
-        let fields = [("id", "2"), ("text", "</textarea>"), ("password", "secret"), ("title", "\"><b>")];
+        let fields = [
+            ("id", "2"),
+            ("text", "</textarea>"),
+            ("password", "swordfish"),
+            ("key", "swordfish"),
+            ("title", "\"><b>"),
+        ];
         let fields = fields.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let html = with_reason(&format!("{}{}", form(1), form(2)), "/a", &fields, "<Why>").unwrap();
         assert!(html.starts_with(&form(1)) && html.contains("<details open=\"\">"), "{html}");
-        assert!(html.contains("autofocus>&lt;Why&gt;</p>") && !html.contains("secret"), "{html}");
+        assert!(html.contains("autofocus>&lt;Why&gt;</p>") && !html.contains("swordfish"), "{html}");
         let page = Page::parse(&html);
         let sent = page.forms[1].controls.iter().filter(|control| control.is_on);
         let values: Vec<_> = sent.map(|control| control.value.as_str()).collect();
-        assert_eq!(values, ["2", "</textarea>", "", "\"><b>"]);
+        assert_eq!(values, ["2", "</textarea>", "", "", "\"><b>"]);
         assert_eq!(with_reason(&form(1), "/a", &fields, "Why"), None);
     }
 }

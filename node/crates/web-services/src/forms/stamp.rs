@@ -1,4 +1,4 @@
-//! The two hidden fields that each form gets. They grant nothing, so they need no signature.
+//! The two fields that each form gets. They grant nothing, so they need no signature.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,8 @@ use crate::{
     auth::client::local,
     forms::{
         changes,
-        markup::{Changes, Field, Form, Kind, Page},
+        files::Start,
+        markup::{Changes, Field, Form, Page},
     },
 };
 
@@ -46,6 +47,8 @@ pub(super) enum Source {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Edits {
     pub(super) address: String,
+    /// The random value with which the page was rendered.
+    pub(super) page: String,
     pub(super) shown: BTreeSet<String>,
 }
 
@@ -64,7 +67,9 @@ pub(super) struct Submission {
     /// The fields for the handler.
     pub(super) fields: Vec<Field>,
     /// The same with those of the stamp.
-    pub(super) all: Vec<Field>,
+    all: Vec<Field>,
+    /// The digest of the files, if the form has a field for them.
+    pub(super) files: Option<String>,
 }
 
 impl Source {
@@ -91,7 +96,21 @@ impl Submission {
         let (_, stamp) = all.iter().find(|(name, _)| name == STAMP)?;
         let stamp = serde_json::from_slice(&BASE64URL_NOPAD.decode(stamp.as_bytes()).ok()?).ok()?;
         let fields = all.iter().filter(|(name, _)| ![ONCE, STAMP, CONFIRMED].contains(&name.as_str()));
-        Some(Self { stamp, fields: fields.cloned().collect(), all })
+        Some(Self { stamp, fields: fields.cloned().collect(), all, files: None })
+    }
+
+    /// Adds the body to a stamp that came in the address.
+    pub(super) fn with_files(mut self, Start { fields, files }: Start) -> Self {
+        self.all.extend(fields.iter().cloned());
+        Self { fields, files: Some(files), ..self }
+    }
+
+    /// Equal for a form and its repeat, although a script orders the fields and ends their lines differently, and an update
+    /// of the page renews the stamp.
+    pub(super) fn id(&self, uri: &Uri) -> String {
+        let input = self.all.iter().filter(|(name, _)| ![STAMP, CONFIRMED].contains(&name.as_str()));
+        let input: BTreeSet<_> = input.map(|(name, value)| (name, value.replace("\r\n", "\n"))).collect();
+        digest(&(uri.to_string(), input, &self.files))
     }
 
     /// The question of the clicked button, until the user has confirmed it.
@@ -125,10 +144,16 @@ pub(super) fn has_forms(html: &str) -> bool {
 pub(super) fn add(html: &str, page: &Page, source: &Source, account: Option<&str>) -> String {
     let (mut changes, once) = (Changes::default(), HEXLOWER.encode(&clock::random::<16>()));
     for form in page.forms.iter().filter(|form| needs_stamp(form)) {
-        let stamp = BASE64URL_NOPAD.encode(&json(&stamp_of(form, source, account)));
-        let fields = [(ONCE, &once), (STAMP, &stamp)]
-            .map(|(name, value)| format!(r#"<input type="hidden" name="{name}" value="{value}">"#));
-        changes.replace(form.end..form.end, fields.concat());
+        let stamp = BASE64URL_NOPAD.encode(&json(&stamp_of(form, source, account, &once)));
+        if form.tag.get("enctype").is_some() {
+            // Handlers read these bodies as they arrive, so nothing can remove a field from them.
+            let action = format!("{}?{ONCE}={once}&{STAMP}={stamp}", form.action());
+            changes.set(&form.tag, &[("action", Some(action.as_str()))]);
+        } else {
+            let fields = [(ONCE, &once), (STAMP, &stamp)]
+                .map(|(name, value)| format!(r#"<input type="hidden" name="{name}" value="{value}">"#));
+            changes.replace(form.end..form.end, fields.concat());
+        }
     }
     let is_destination = |address: &&str| {
         *address != "/" && !["/login", "/sign-up"].iter().any(|path| address.starts_with(path))
@@ -153,14 +178,12 @@ pub(super) fn digest(value: &impl Serialize) -> String {
     BASE64URL_NOPAD.encode(&blake3::hash(&json(value)).as_bytes()[..16])
 }
 
-/// Files are too large to wait in memory. A change of the language can be repeated, and is part of every page.
+/// A change of the language can be repeated, and is part of every page.
 fn needs_stamp(form: &Form) -> bool {
-    form.tag.get("enctype").is_none()
-        && form.action() != "/language"
-        && form.controls.iter().all(|control| control.name != STAMP)
+    form.action() != "/language" && form.controls.iter().all(|control| control.name != STAMP)
 }
 
-fn stamp_of(form: &Form, source: &Source, account: Option<&str>) -> Stamp {
+fn stamp_of(form: &Form, source: &Source, account: Option<&str>, once: &str) -> Stamp {
     let questions = form.controls.iter().filter_map(|control| {
         Some(Question {
             text: control.tag.get("data-question")?.to_owned(),
@@ -168,15 +191,13 @@ fn stamp_of(form: &Form, source: &Source, account: Option<&str>) -> Stamp {
             label: control.text.split_whitespace().collect::<Vec<_>>().join(" "),
         })
     });
-    let secrets = form
-        .controls
-        .iter()
-        .filter(|control| control.kind == Kind::Password || control.tag.get("data-secret").is_some());
+    let secrets = form.controls.iter().filter(|control| control.is_secret());
     Stamp {
         source: source.clone(),
         account: account.map(str::to_owned),
         edits: form.edits().map(|address| Edits {
             address: address.to_owned(),
+            page: once.to_owned(),
             shown: changes::shown(form.stored.as_ref().unwrap_or(&form.controls)),
         }),
         questions: questions.collect(),
@@ -219,5 +240,8 @@ mod tests {
         let confirmed = Submission::parse(encode(&sent.confirmed()).as_bytes()).unwrap();
         assert!(confirmed.open_question().is_none());
         assert_eq!(encode(&confirmed.fields), "p=&do=remove");
+        let repeat = Submission::parse(format!("_form={stamp}&do=remove&p=secret").as_bytes()).unwrap();
+        let id = |sent: &Submission| sent.id(&Uri::from_static("/a"));
+        assert!(id(&repeat) == id(&sent) && id(&click("keep")) != id(&sent));
     }
 }
