@@ -125,6 +125,7 @@ await page.waitForSelector("text=No open reports");
 await page.goto(at("/downloads?filter=approval"));
 await page.fill("input[name=reason]", "It is no film.");
 await page.click("button[value=refuse]");
+await page.click("#question button.bad");
 await page.waitForSelector("#uploads", { state: "detached" });
 await kitsune.page.waitForSelector("text=It is no film.");
 shots.push(...(await takeShots(page, options.shots, { account: at("/account"), queue: at("/downloads?filter=approval") })));
