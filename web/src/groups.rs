@@ -214,15 +214,10 @@ pub struct TicketView {
 #[derive(Debug, Clone, Default)]
 pub struct GroupForms {
     pub make_name: String,
-    /// Whether the user has chosen a public archive.
-    pub make_public: bool,
-    /// The number of copies, as typed.
-    pub make_copies: Option<String>,
     /// Whether to add the existing videos to the new group. None if there are none.
     pub make_videos: Option<bool>,
     /// Whether a new group is preselected as the default for links.
     pub takes_links: bool,
-    pub make_error: Option<String>,
     /// The names of the boxes that were ticked in a refused form.
     pub ticked: Option<Vec<&'static str>>,
     /// ID of the group that the user chose for a ticket.

@@ -15,7 +15,6 @@ pub struct HousePage {
     pub text: String,
     /// Whether the page shows the form that edits it.
     pub edits: bool,
-    pub error: Option<String>,
 }
 
 /// Converts Markdown (CommonMark) to safe HTML: without embedded HTML or images, and with links only to web and mail addresses.

@@ -9,7 +9,6 @@ use crate::{Card, Frame, Pager};
 pub struct ListsPage {
     pub frame: Frame,
     pub rows: Vec<ListRow>,
-    pub error: Option<String>,
     /// None for the user's own lists.
     pub group: Option<ListGroup>,
     pub may_create: bool,

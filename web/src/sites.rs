@@ -5,9 +5,6 @@ use crate::StateView;
 #[derive(Debug, Clone, Default)]
 pub struct SitesView {
     pub rows: Vec<SiteRow>,
-    /// The site that was entered with the cookies before an error.
-    pub link: String,
-    pub error: Option<String>,
     /// The link that was tested, and the result: whether it works, and a text.
     pub tried: String,
     pub outcome: Option<(bool, String)>,

@@ -174,13 +174,10 @@ fn a_new_group_begins_with_an_open_choice_of_its_kind() {
 #[test]
 fn an_error_ticks_no_box_again_and_keeps_the_terms_of_a_ticket() {
     let forms = GroupForms {
-        make_public: true,
         invite_follower: true,
         invite_days: Some(1),
         ..GroupForms::refused(&[("links", false)])
     };
-    let html = new_group(&NewGroupPage { frame: frame(true), forms: forms.clone() });
-    assert!(html.contains("name=\"links\"") && !html.contains("\"yes\" checked"), "{html}");
     let html = invite(&InvitePage { forms, ..InvitePage::default() });
     assert!(html.contains("name=\"links\"") && !html.contains("\"yes\" checked"), "{html}");
     assert!(html.contains("\"follower\" selected") && html.contains("\"1\" selected"), "{html}");
@@ -189,21 +186,12 @@ fn an_error_ticks_no_box_again_and_keeps_the_terms_of_a_ticket() {
 #[test]
 fn forms_keep_their_input_after_an_error() {
     let forms = GroupForms {
-        make_name: "夜の音MAD".into(),
-        make_videos: Some(true),
-        make_error: Some("Bad name.".into()),
         invite_group: "bafyg".into(),
         invite_error: Some("Bad number.".into()),
         done: Some("Videos added.".into()),
         problem: Some("Not allowed.".into()),
         ..GroupForms::default()
     };
-    let html = new_group(&NewGroupPage { frame: frame(true), forms: forms.clone() });
-    assert!(
-        html.contains("value=\"夜の音MAD\"")
-            && html.contains("value=\"yes\" checked")
-            && html.contains("Bad name.")
-    );
     let html = invite_html(forms.clone());
     assert!(html.contains("the private group Keepers") && html.contains("Bad number."));
     let page = GroupPage { forms, ..page(true, group(1)) };

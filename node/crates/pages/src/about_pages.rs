@@ -3,7 +3,6 @@
 use axum::{
     Form,
     extract::{Path, Query},
-    http::StatusCode,
 };
 use horahora_accounts::Accounts;
 use horahora_web::{HousePage, Text as PageText, house_page, tr};
@@ -14,7 +13,7 @@ use horahora_web_services::{
 };
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, redirect_audited, show, show_error};
+use crate::{PageResult, extract::Visit, redirect_audited, show};
 
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct AboutQuery {
@@ -45,7 +44,6 @@ pub(crate) async fn page(
         title: title(name).into(),
         text: accounts.about_pages.get(name)?.unwrap_or_else(|| settings.default_page(name)),
         edits: view.edit.is_some() && frame.logged_in,
-        error: None,
         frame,
     };
     show(house_page(&page))
@@ -54,27 +52,9 @@ pub(crate) async fn page(
 /// `POST /pages/{page}`
 pub(crate) async fn change(
     settings: Service<Settings>,
-    frames: Frames,
-    Visit { headers, .. }: Visit,
     Path(name): Path<String>,
-
     Form(form): Form<settings::PageText>,
 ) -> PageResult {
     let (name, _) = known_page(&name)?;
-    match settings.set_page(name, &form.text).await {
-        Ok(done) => redirect_audited(done, &format!("/pages/{name}")),
-        // Show the text again, so that it is not lost.
-        Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let page = HousePage {
-                frame: page_frame(&frames, &headers),
-                name: name.to_owned(),
-                title: title(name).into(),
-                text: form.text,
-                edits: true,
-                error: Some(error.page_text()),
-            };
-            show_error(error.status, house_page(&page))
-        }
-        Err(error) => Err(error),
-    }
+    redirect_audited(settings.set_page(name, &form.text).await?, &format!("/pages/{name}"))
 }

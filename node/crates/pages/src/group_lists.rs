@@ -25,7 +25,7 @@ use crate::{
     Cards, PageResult, card, card_rows,
     extract::Visit,
     lists::{ListForm, back, detail, in_list, list_change},
-    redirect, show, show_error,
+    redirect, show,
     watch::queue::{Queue, shuffled},
 };
 
@@ -71,16 +71,8 @@ pub(crate) async fn create(
         }
         change
     };
-    match services.group_lists.create(&visit.caller, &group.id, change).await {
-        Ok(id) => redirect(&path(&group.id, id)),
-        Err(error) => {
-            let page = lists_page(&services, &visit, &group).await?;
-            show_error(
-                error.status,
-                horahora_web::lists(&ListsPage { error: Some(error.page_text()), ..page }),
-            )
-        }
-    }
+    let id = services.group_lists.create(&visit.caller, &group.id, change).await?;
+    redirect(&path(&group.id, id))
 }
 
 /// `GET /groups/{group}/lists/{list}`
@@ -210,7 +202,6 @@ async fn lists_page(services: &GroupListPages, visit: &Visit, group: &View) -> R
         group: Some(list_group(group)),
         may_create: services.group_lists.may_edit(visit.viewer, &group.id),
         rows: heads.iter().map(|head| list_row(group, head)).collect(),
-        error: None,
     })
 }
 

@@ -43,7 +43,7 @@ use crate::{
     extract::{Fields, Visit},
     friends::group_page::{GroupDetails, show_forms},
     join::{JoinPreview, preview},
-    redirect, show_error,
+    redirect, show,
     tickets::{InviteForms, carried_ticket, show_invite},
 };
 
@@ -92,19 +92,7 @@ pub(crate) async fn new_form(services: GroupCreation, Visit { headers, viewer, .
         takes_links: services.memberships.new_group_takes_links()?,
         ..GroupForms::default()
     };
-    show_new_form(&services, &headers, StatusCode::OK, forms)
-}
-
-fn show_new_form(
-    services: &GroupCreation,
-    headers: &HeaderMap,
-    status: StatusCode,
-    forms: GroupForms,
-) -> PageResult {
-    show_error(
-        status,
-        horahora_web::new_group(&NewGroupPage { frame: page_frame(&services.frames, headers), forms }),
-    )
+    show(horahora_web::new_group(&NewGroupPage { frame: page_frame(&services.frames, &headers), forms }))
 }
 
 /// `POST /groups`
@@ -115,57 +103,29 @@ pub(crate) async fn create(
     Form(make): Form<NewGroupForm>,
 ) -> PageResult {
     let private = make.private.as_deref() != Some("no");
-    let videos = make.videos.is_some();
-    let created = async {
-        let copies = extra_copies(make.total_copies.as_deref())?;
-        services.memberships.create(&make.name, private, copies, Some(make.links.is_some())).await
-    };
-    match created.await {
-        Ok(group) => {
-            if !private && make.visitors.is_some() {
-                services.settings.admit_visitors().await?;
-            }
-            if videos {
-                let forms = add_videos(
-                    &services.auth,
-                    &services.memberships,
-                    &services.visibility,
-                    &headers,
-                    &group.to_string(),
-                    Replies::for_new_members(),
-                    GroupForms::default(),
-                )
-                .await?;
-                if !forms.kept.is_empty() || forms.problem.is_some() {
-                    services.events.emit(Event::Nodes);
-                    let page = show_forms(
-                        &services.group_details,
-                        &headers,
-                        &group.to_string(),
-                        StatusCode::OK,
-                        forms,
-                    )
-                    .await?;
-                    return Ok(page);
-                }
-            }
-            Ok(changed(&services.events, &format!("/groups/{group}")))
-        }
-        Err(error) => {
-            let forms = GroupForms {
-                make_name: make.name,
-                make_public: !private,
-                make_copies: make.total_copies,
-                make_videos: Some(videos),
-                make_error: Some(error.page_text()),
-                ..GroupForms::refused(&[
-                    ("links", make.links.is_some()),
-                    ("visitors", make.visitors.is_some()),
-                ])
-            };
-            show_new_form(&services, &headers, error.status, forms)
+    let copies = extra_copies(make.total_copies.as_deref())?;
+    let group = services.memberships.create(&make.name, private, copies, Some(make.links.is_some())).await?;
+    let group = group.to_string();
+    if !private && make.visitors.is_some() {
+        services.settings.admit_visitors().await?;
+    }
+    if make.videos.is_some() {
+        let forms = add_videos(
+            &services.auth,
+            &services.memberships,
+            &services.visibility,
+            &headers,
+            &group,
+            Replies::for_new_members(),
+            GroupForms::default(),
+        )
+        .await?;
+        if !forms.kept.is_empty() || forms.problem.is_some() {
+            services.events.emit(Event::Nodes);
+            return show_forms(&services.group_details, &headers, &group, StatusCode::OK, forms).await;
         }
     }
+    Ok(changed(&services.events, &format!("/groups/{group}")))
 }
 
 #[derive(Debug, Deserialize)]

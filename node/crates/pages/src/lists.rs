@@ -2,7 +2,7 @@
 
 use axum::{Form, extract::Path, http::HeaderMap};
 use horahora_accounts::{Accounts, ListChange};
-use horahora_protocol::{NodeId, VideoId};
+use horahora_protocol::VideoId;
 use horahora_storage::tables::ListRow;
 use horahora_user_actions::services::visibility::{Viewer, VisibleVideo};
 use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, tr};
@@ -25,7 +25,7 @@ use crate::{
     extract::Visit,
     group_lists::list_group,
     library_share_links::ShareLinkOffer,
-    redirect, show, show_error,
+    redirect, show,
     watch::queue::{Queue, shuffled},
     watch_path,
 };
@@ -60,29 +60,19 @@ pub(crate) async fn all(
     Visit { headers, caller, .. }: Visit,
 ) -> PageResult {
     let Some(user) = caller.person.clone() else { return Ok(to_sign_up()) };
-    show(horahora_web::lists(&lists_page(&accounts, &frames, &headers, &user.id)?))
-}
-
-fn lists_page(
-    accounts: &Accounts,
-    frames: &Frames,
-    headers: &HeaderMap,
-    user: &NodeId,
-) -> Result<ListsPage, ApiError> {
-    let rows = accounts.playlists.owned_by(user)?.iter().map(|(id, row)| list_view(id, row)).collect();
-    Ok(ListsPage { frame: page_frame(frames, headers), rows, may_create: true, ..ListsPage::default() })
+    let rows = accounts.playlists.owned_by(&user.id)?.iter().map(|(id, row)| list_view(id, row)).collect();
+    let frame = page_frame(&frames, &headers);
+    show(horahora_web::lists(&ListsPage { frame, rows, group: None, may_create: true }))
 }
 
 /// `POST /lists`: creates a list, with its first video if the form has one.
 pub(crate) async fn make(
-    accounts: Service<Accounts>,
     user_lists: Service<UserLists>,
     videos: Service<Videos>,
-    frames: Frames,
-    Visit { headers, caller, .. }: Visit,
+    Visit { caller, .. }: Visit,
     Form(change): Form<ListForm>,
 ) -> PageResult {
-    let me = caller.account()?;
+    caller.account()?;
     let video =
         if change.video.is_empty() { None } else { Some(videos.get(caller.viewer(), &change.video)?) };
     let new = ListChange {
@@ -91,16 +81,8 @@ pub(crate) async fn make(
         add: video.as_ref().map(|video| video.id.clone()),
         ..ListChange::default()
     };
-    match user_lists.create(&caller, new).await {
-        Ok(id) => redirect(&back(&change.at, path(&id), video.as_ref())),
-        Err(error) => {
-            let page = ListsPage {
-                error: Some(error.page_text()),
-                ..lists_page(&accounts, &frames, &headers, &me.id)?
-            };
-            show_error(error.status, horahora_web::lists(&page))
-        }
-    }
+    let id = user_lists.create(&caller, new).await?;
+    redirect(&back(&change.at, path(&id), video.as_ref()))
 }
 
 horahora_web_services::services! {

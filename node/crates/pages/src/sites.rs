@@ -1,10 +1,9 @@
 //! The settings of video sites, with their request limits, their cookies and a form that tests a link.
 
-use axum::{Form, http::StatusCode};
+use axum::Form;
 use horahora_archive::requests::Requests;
 use horahora_sources::{CookieState, Kind, SiteView};
 use horahora_system::source_url::pasted_one;
-use horahora_user_actions::config::Config;
 use horahora_web::{SettingsSection, SiteRow, StateView, tr};
 use horahora_web_services::{
     Service,
@@ -14,13 +13,7 @@ use horahora_web_services::{
 };
 use serde::Deserialize;
 
-use crate::{
-    PageResult,
-    extract::Visit,
-    redirect,
-    settings::{SectionForm, section_page},
-    show_error,
-};
+use crate::{PageResult, redirect};
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct SitesForm {
@@ -35,32 +28,16 @@ pub(crate) struct SitesForm {
 /// `POST /sites`: the forms of the page.
 pub(crate) async fn change(
     archiving: Service<Archiving>,
-    config: Service<Config>,
     requests: Service<Requests>,
-    section_form: SectionForm,
-    Visit { headers, .. }: Visit,
     Form(change): Form<SitesForm>,
 ) -> PageResult {
-    let done = match change.what.as_str() {
-        "keep" => archiving.save_cookies(&change.site, &change.cookies),
-        "forget" => requests.ingest().forget_cookies(&change.site).map_err(ApiError::from),
-        "resume" => {
-            archiving.resume_site(&change.site);
-            Ok(())
-        }
-        _ => Err(ApiError::bad("bad-change", "`do` must be keep, forget or resume.")),
-    };
-    match done {
-        Ok(()) => redirect(&SettingsSection::Sites.href()),
-        // Show the form with its input again, so that nothing is lost.
-        Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let mut page = section_page(&config, &section_form, &headers, SettingsSection::Sites).await?;
-            page.sites.link = change.site;
-            page.sites.error = Some(error.page_text());
-            show_error(error.status, horahora_web::settings(&page))
-        }
-        Err(error) => Err(error),
+    match change.what.as_str() {
+        "keep" => archiving.save_cookies(&change.site, &change.cookies)?,
+        "forget" => requests.ingest().forget_cookies(&change.site)?,
+        "resume" => archiving.resume_site(&change.site),
+        _ => return Err(ApiError::bad("bad-change", "`do` must be keep, forget or resume.")),
     }
+    redirect(&SettingsSection::Sites.href())
 }
 
 /// Opens a link with the node's cookies and proxy. Returns whether it works, and a text with the result.

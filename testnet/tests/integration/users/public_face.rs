@@ -57,7 +57,6 @@ async fn visitors_get_the_only_public_group_and_no_control_that_needs_an_account
     let refused =
         admin.form(&form, &[("description", DESCRIPTION), ("contact", "x".repeat(600).as_str())]).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
-    assert!(refused.html().await.contains(SHOWN_DESCRIPTION), "the form keeps its texts");
     assert_eq!(admin.form(&form, &[("description", DESCRIPTION)]).await.status(), StatusCode::SEE_OTHER);
     let about = node.cli_json(&["group", "about", "Kettles", "--contact", "tea@example.org"]).await.unwrap();
     assert_eq!(about, json!({ "description": DESCRIPTION, "contact": "tea@example.org" }));
