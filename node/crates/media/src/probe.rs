@@ -15,6 +15,7 @@ use super::{CONTAINERS, confinement, guarded, remember::remembered, timeline::Pl
 
 pub(crate) mod checks;
 mod index;
+pub(crate) mod needed;
 mod report;
 mod shape;
 mod sound;

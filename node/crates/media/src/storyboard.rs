@@ -6,7 +6,7 @@ use horahora_system::{boxed, process::Invocation, tools::Toolset};
 
 use super::{
     CONTAINERS, ONE_THREAD, confinement, guarded,
-    probe::{HEADER_ALONE, Timing, VideoStream, has_streams_in_header, probe},
+    probe::{HEADER_ALONE, Timing, VideoStream, has_streams_in_header, needed, probe},
     recipe::frame,
 };
 
@@ -57,11 +57,15 @@ impl Layout {
     }
 
     /// The filter for ffmpeg. Each image shows the last frame of its time span. If the video ends early, its last
-    /// frame is repeated. Frames are scaled where they are fewest: first of all if the input `is_sparse`.
-    fn filter(self, video: &VideoStream, framed: bool, is_sparse: bool) -> String {
-        let Self { width, height, every_ms, .. } = self;
-        let (fitting, bars) = frame(framed, width, height);
-        let choose = format!("fps=fps=1000/{every_ms}:start_time=0:round=down");
+    /// frame is repeated. Frames are scaled where they are fewest: first of all if only a few key frames are decoded.
+    fn filter(self, video: &VideoStream, timing: &Timing, only_keys: bool) -> String {
+        let Self { width, height, every_ms, pictures } = self;
+        let (fitting, bars) = frame(timing.canvas.is_some(), width, height);
+        let is_sparse = only_keys && timing.keys.len() < pictures as usize;
+        let last = timing.keys.last().filter(|_| only_keys).unwrap_or(&timing.end);
+        // ffmpeg leaves out the span in which the frames end, even if it is the only one.
+        let ending = if last * 1000.0 <= every_ms as f64 { ":eof_action=pass" } else { "" };
+        let choose = format!("fps=fps=1000/{every_ms}:start_time=0:round=down{ending}");
         let repeat = "tpad=stop=-1:stop_mode=clone";
         let scale = format!(
             "scale={width}:{height}{fitting}:flags=bicubic+accurate_rnd+bitexact,{}setsar=1,format=yuvj420p{bars}",
@@ -90,6 +94,9 @@ pub async fn sheets(
     // If there are enough key frames, decoding only those is a hundred times faster.
     let apart_ms = timing.longest_gop(duration) * 1000.0;
     let enough = !timing.keys.is_empty() && apart_ms <= (2 * layout.every_ms) as f64;
+    let clock = timing.placement.needed_clock();
+    let packet_filter =
+        if enough { None } else { needed::packet_filter(tools, file, video, clock, layout.every_ms).await };
     let skip: &[&str] = match video.codec.as_str() {
         _ if !enough => &[],
         // This decoder ignores `-skip_frame`.
@@ -100,14 +107,14 @@ pub async fn sheets(
         _ => &["-skip_frame", "nokey"],
     };
     let (stream, count) = (format!("0:{}", video.index), sheets.to_string());
-    let is_sparse = enough && timing.keys.len() < layout.pictures as usize;
-    let filter = layout.filter(video, timing.canvas.is_some(), is_sparse);
+    let filter = layout.filter(video, timing, enough);
     let invocation = Invocation::new(&tools.ffmpeg)
         .args(["-nostdin", "-v", "error"])
         .args(ONE_THREAD)
         .args(guarded(CONTAINERS))
         .args(skip)
-        .args(timing.placement.needed_clock().map_or_else(Vec::new, |clock| clock.input_args(video.index)))
+        .args(packet_filter.into_iter().flat_map(|filter| ["-bsf:v".to_owned(), filter]))
+        .args(clock.map_or_else(Vec::new, |clock| clock.input_args(video.index)))
         .args(["-fflags", "+bitexact+discardcorrupt", "-i"])
         .args([file])
         .args(["-map", &stream, "-map_metadata", "-1", "-vf", &filter, "-frames:v", &count])

@@ -182,6 +182,36 @@ async fn imported_file_gets_chapters_subtitles_previews_and_loudness() {
     }
 }
 
+/// The node decodes only some frames. The short clip has one key frame, and the other has one every 3.5 s.
+#[tokio::test]
+async fn previews_equal_those_from_all_frames_and_a_short_clip_has_one() {
+    let (tools, folder) = (tools().await.unwrap(), tempfile::tempdir().unwrap());
+    let path = |name: &str| folder.path().join(name).to_string_lossy().into_owned();
+    let ffmpeg = async |before: &str, file: &str, after: &str| {
+        let args: Vec<&str> = before.split(' ').chain([file]).chain(after.split_whitespace()).collect();
+        run(&tools.ffmpeg, &args).await
+    };
+    for (name, seconds) in [("short.mp4", 1.5), ("long.mp4", 7.5)] {
+        let source =
+            format!("-v error -f lavfi -i testsrc2=s=160x90:r=30:d={seconds} -preset veryfast -g 105");
+        ffmpeg(&source, &path(name), "").await;
+    }
+    let node = Node::start(&[PUBLISH_ALL]).await.unwrap();
+    node.import_all(folder.path()).await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
+    let sheet = async |url: &str| {
+        let video = videos["items"].as_array().unwrap().iter().find(|video| video["url"] == url).unwrap();
+        let manifest = video["manifest"].as_str().unwrap();
+        node.bytes(&format!("/media/{manifest}/storyboard/0.jpg")).await.unwrap().to_vec()
+    };
+    assert!(!sheet("file:short.mp4").await.is_empty());
+    let plain = "-vf fps=fps=1:start_time=0:round=down,scale=160:90:flags=bicubic+accurate_rnd+bitexact,setsar=1,\
+                 format=yuvj420p,tpad=stop=-1:stop_mode=clone,tile=5x5 \
+                 -frames:v 1 -threads 1 -flags +bitexact -q:v 5 -f image2pipe -c:v mjpeg pipe:1";
+    let expected = ffmpeg("-v error -i", &path("long.mp4"), plain).await;
+    assert!(sheet("file:long.mp4").await == expected, "the sheets differ");
+}
+
 #[tokio::test]
 async fn danmaku_of_all_rechecks_are_merged_without_duplicates() {
     let fixture = fixture().await.unwrap();

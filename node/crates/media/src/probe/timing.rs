@@ -144,7 +144,7 @@ pub(super) struct Frame {
 /// The frames of a video stream.
 #[derive(Debug)]
 pub struct Packets {
-    frames: Vec<Frame>,
+    pub(super) frames: Vec<Frame>,
     stream: Option<u32>,
     /// Whether the container changes the description of the video midway.
     renewed: bool,
