@@ -36,6 +36,7 @@ mod job_counts;
 mod migrate;
 mod record;
 mod revision;
+mod row_cache;
 mod stamps;
 mod trees;
 
@@ -295,7 +296,7 @@ impl Store {
     }
 
     fn get_encoded(&self, table: usize, key: &[u8]) -> sled::Result<Option<sled::IVec>> {
-        self.commits.read(|| self.trees[table].get(key))
+        self.commits.get(&self.trees, table, key)
     }
 
     /// Reads one record as it will be once `batch` is written.
@@ -367,6 +368,9 @@ impl Store {
         visitor: &mut RowVisitor<'_>,
     ) -> Result<(), StoreError> {
         use std::ops::Bound::{Excluded, Included, Unbounded};
+        if self.commits.is_empty(&self.trees, table) {
+            return Ok(());
+        }
         let start = after.map_or(Included(prefix), Excluded);
         let items = self.commits.items(self.trees[table].range::<&[u8], _>((start, Unbounded)));
         for (number, item) in items.take(limit).enumerate() {

@@ -73,6 +73,7 @@ impl Store {
                 }
             }
         }
+        to.commits.clear_cache();
         to.flusher.note_change();
         let latest = self.decisions().latest().change;
         to.stamper.publish(latest, Pace::Urgent);

@@ -6,11 +6,11 @@
 use parking_lot::RwLock;
 use serde_bytes::{ByteBuf, Bytes};
 use sled::{
-    Tree,
+    IVec, Tree,
     transaction::{ConflictableTransactionError, TransactionError, Transactional},
 };
 
-use super::{Batch, TREES, indexes};
+use super::{Batch, TREES, indexes, row_cache::RowCache};
 
 /// The tree with the redo record. It is not a table, so no backup has it.
 const REDO_TREE: &str = "redo";
@@ -27,7 +27,8 @@ type RedoRow = (String, ByteBuf, Option<ByteBuf>);
 #[derive(Debug)]
 pub(super) struct Commits {
     redo: Tree,
-    applying: RwLock<()>,
+    /// Locked for writing while a batch is applied.
+    applying: RwLock<RowCache>,
 }
 
 impl Commits {
@@ -40,6 +41,21 @@ impl Commits {
             commits.redo.remove(REDO_KEY)?;
         }
         Ok(commits)
+    }
+
+    /// Reads a row between two batches.
+    pub(super) fn get(&self, trees: &[Tree], table: usize, key: &[u8]) -> sled::Result<Option<IVec>> {
+        self.applying.read().get(trees, table, key)
+    }
+
+    /// Whether a table is known to have no rows.
+    pub(super) fn is_empty(&self, trees: &[Tree], table: usize) -> bool {
+        self.applying.read().is_empty(trees, table)
+    }
+
+    /// Must follow each change of a tree that was no batch.
+    pub(super) fn clear_cache(&self) {
+        *self.applying.write() = RowCache::default();
     }
 
     /// Reads between two batches.
@@ -62,11 +78,17 @@ impl Commits {
         prepare: impl FnOnce(&mut Batch) -> sled::Result<T>,
         written: impl FnOnce(Option<&T>),
     ) -> sled::Result<()> {
-        let _applying = self.applying.write();
+        let mut cache = self.applying.write();
         let result = prepare(batch).and_then(|prepared| {
             add_index_rows(trees, batch)?;
             self.write_atomically(trees, batch).map(|()| prepared)
         });
+        if result.is_ok() {
+            cache.note(batch);
+        } else {
+            // Some of the rows may be written.
+            *cache = RowCache::default();
+        }
         written(result.as_ref().ok());
         result.map(drop)
     }

@@ -76,6 +76,7 @@ pub(super) fn from(store: &Store, schema: u64) -> Result<(), StoreError> {
             store.trees[table].clear()?;
         }
     }
+    store.commits.clear_cache();
     store.put(&Table::<u64>::named("meta"), b"schema", &SCHEMA)
 }
 
