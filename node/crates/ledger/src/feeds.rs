@@ -25,6 +25,7 @@ use serde_bytes::ByteBuf;
 use thiserror::Error;
 use tokio::sync::{Mutex, broadcast, watch};
 
+mod catching_up;
 pub mod confirmation;
 pub mod exchange;
 #[cfg(test)]
@@ -54,7 +55,7 @@ pub use remote::{
     AcceptError, FollowedGroup, apply_fork, drop_group, follow, follow_link, followed_links, unfollow,
 };
 
-use self::{confirmation::Doubt, run_record::RunRecord};
+use self::{catching_up::CatchingUp, confirmation::Doubt, run_record::RunRecord};
 use crate::{
     catalogue::{Catalogue, Transaction},
     curation::tag_edits,
@@ -99,6 +100,7 @@ pub struct Feeds {
     run_record: Arc<parking_lot::Mutex<Option<RunRecord>>>,
     /// Locked while entries of other nodes are stored.
     accepting: Arc<Mutex<()>>,
+    catching_up: CatchingUp,
     /// Locked while entries are repeated in the local group, so that each is repeated once.
     repeating: Arc<Mutex<()>>,
     key_use: KeyUse,
@@ -173,6 +175,7 @@ impl Feeds {
             doubts: watch::Sender::new(doubts),
             run_record: Arc::default(),
             accepting: Arc::default(),
+            catching_up: CatchingUp::default(),
             repeating: Arc::default(),
             key_use: KeyUse::default(),
             has_unsynced: Arc::default(),
@@ -242,6 +245,12 @@ impl Feeds {
     #[must_use]
     pub fn moved(&self) -> watch::Receiver<()> {
         self.moved.subscribe()
+    }
+
+    /// Whether many further entries of a group are probably about to arrive.
+    #[must_use]
+    pub fn is_catching_up(&self, group: &GroupId) -> bool {
+        self.catching_up.is_on(group, clock::steady())
     }
 
     /// Wakes the receivers of [`Feeds::moved`], after earlier entries had a late effect.

@@ -34,6 +34,8 @@ pub(super) struct ChangedJobs {
     /// The jobs whose start depends on something that no row shows, and the one that was read last.
     polled: BTreeSet<String>,
     last_polled: String,
+    /// The jobs that are read again once this node has the entries of their group.
+    postponed: BTreeMap<GroupId, BTreeSet<String>>,
 }
 
 /// The properties of a request that concern the claims of its jobs.
@@ -58,6 +60,7 @@ impl ChangedJobs {
             is_passing: true,
             polled: BTreeSet::new(),
             last_polled: String::new(),
+            postponed: BTreeMap::new(),
         }
     }
 
@@ -73,6 +76,22 @@ impl ChangedJobs {
             self.polled.insert(name);
         } else {
             self.polled.remove(&name);
+        }
+    }
+
+    /// Reads a job again after [`Self::resume`], unless a change has it read earlier.
+    pub(super) fn postpone(&mut self, group: GroupId, name: String) {
+        self.postponed.entry(group).or_default().insert(name);
+    }
+
+    pub(super) fn has_postponed(&self) -> bool {
+        !self.postponed.is_empty()
+    }
+
+    /// Reads the postponed jobs of the groups that are ready.
+    pub(super) fn resume(&mut self, is_ready: impl Fn(&GroupId) -> bool) {
+        for (_, mut names) in self.postponed.extract_if(.., |group, _| is_ready(group)) {
+            self.names.append(&mut names);
         }
     }
 
@@ -100,6 +119,11 @@ impl ChangedJobs {
             later.chain(&self.polled).take(TURN.get().min(self.polled.len())).cloned().collect();
         self.last_polled = polled.last().cloned().unwrap_or_default();
         names.extend(polled);
+        for postponed in self.postponed.values_mut() {
+            for name in &names {
+                postponed.remove(name);
+            }
+        }
         Ok(names)
     }
 
@@ -176,7 +200,7 @@ impl ChangedJobs {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{NodeKey, Timestamp, VideoId, step_limit::shrink_in_thread};
+    use horahora_protocol::{Codec, NodeKey, Timestamp, VideoId, step_limit::shrink_in_thread};
     use horahora_storage::tables::{Code, JobRow, State};
 
     use super::*;
@@ -222,6 +246,15 @@ mod tests {
             assert!(take_all(&mut changed).is_empty(), "seed {seed}");
 
             let approved: BTreeSet<_> = (2..9).map(|n| put(&store, n * 4, State::Queued, None)).collect();
+            assert_eq!(take_all(&mut changed), approved, "seed {seed}");
+
+            let group = Cid::of(Codec::DagCbor, b"group");
+            for name in &approved {
+                changed.postpone(group, name.clone());
+            }
+            changed.resume(|_| false);
+            assert!(take_all(&mut changed).is_empty() && changed.has_postponed(), "seed {seed}");
+            changed.resume(|_| true);
             assert_eq!(take_all(&mut changed), approved, "seed {seed}");
 
             for name in &approved {

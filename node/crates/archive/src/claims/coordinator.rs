@@ -129,6 +129,8 @@ impl Coordinator {
                 tracing::error!("could not store a claim: {error}");
             }
             next_refresh.has_changed |= self.machines.groups.values().any(GroupClaims::has_touched);
+            // No event reports the end of the wait.
+            next_refresh.has_changed |= self.changed.has_postponed();
         }
     }
 
@@ -148,6 +150,7 @@ impl Coordinator {
 
     async fn read_database(&mut self, is_active: bool) -> Result<(), StoreError> {
         self.read_groups().await?;
+        self.changed.resume(|group| !self.deps.feeds.is_catching_up(group));
         let mut names = self.changed.take(is_active)?;
         names.extend(self.machines.groups.values_mut().flat_map(GroupClaims::take_touched));
         // A free worker would take the first job that is read, instead of the most urgent one.
@@ -236,6 +239,11 @@ impl Coordinator {
         for (group, claims) in &mut self.machines.groups {
             if !groups.contains(group) {
                 claims.withdraw_job(now, &job.key.text());
+                continue;
+            }
+            // Its result is probably in a feed that has not arrived. This node would repeat the download, or check it years later.
+            if self.deps.feeds.is_catching_up(group) && claims.number(&job.key.text()).is_none() {
+                self.changed.postpone(*group, job.key.text());
                 continue;
             }
             let gate = admission.gate_of(job, group)?;

@@ -144,7 +144,11 @@ pub(super) async fn apply_entry(
             failures::forget(&deps.catalogue.store, &text)?;
             let rungs = claims.renditions_of(&capture.capture).into_iter();
             let made = rungs.filter(|(rung, _)| !capture.missing.contains(rung)).map(|(_, job)| job);
-            for job in claims.number(&text).into_iter().chain(made) {
+            let jobs: Vec<_> = claims.number(&text).into_iter().chain(made).collect();
+            if jobs.is_empty() {
+                return Ok(false);
+            }
+            for job in jobs {
                 apply_delivery(machines, me, now, &group, job, node)?;
             }
         }

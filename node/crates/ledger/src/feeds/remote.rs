@@ -23,7 +23,7 @@ use horahora_storage::{
     db::StoreError,
     tables::{ENTRIES, FEEDS, entry_key, feed_key, feed_of},
 };
-use horahora_system::boxed;
+use horahora_system::{boxed, clock};
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 
@@ -108,6 +108,9 @@ impl Feeds {
         if id.node == self.me() {
             entries.iter().for_each(|entry| self.key_use.check_entry_time(entry.at));
         }
+        // The jobs of the first entries are visible before the last one is applied, which can take seconds.
+        let note_batch = || self.catching_up.note(id.group, &blocks[..entries.len()], clock::steady());
+        note_batch();
         let mut failed = failed.map(AcceptError::from);
         let mut facts = Vec::new();
         let mut last = known;
@@ -145,6 +148,7 @@ impl Feeds {
             let changed = !facts.is_empty();
             apply_facts(self, &id.group, facts)?;
             curation::tag_edits::follow_reverts(&self.catalogue, &id.group, &applied)?;
+            note_batch();
             self.moved.send_replace(());
             for body in applied {
                 self.send_applied(AppliedEntry { group: id.group, node: id.node, body: Arc::new(body) });
@@ -316,7 +320,7 @@ pub(super) mod tests {
         group_mirror::{MirrorChange, Start},
     };
     use horahora_storage::{blobs::Blobs, db::Store};
-    use horahora_system::{clock, identity};
+    use horahora_system::identity;
 
     use super::*;
     use crate::{
