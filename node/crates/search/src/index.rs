@@ -18,7 +18,7 @@ use tantivy::{
         Count, DocSetCollector, TopDocs,
         sort_key::{SortByStaticFastValue, SortByString},
     },
-    indexer::LogMergePolicy,
+    indexer::{IndexWriterOptions, LogMergePolicy},
     query::{
         AllQuery, BooleanQuery, ConstScoreQuery, EmptyQuery, EnableScoring, Occur, Query as Clause,
         RangeQuery, TermSetQuery,
@@ -39,8 +39,8 @@ use super::{
     ranking::Ranking,
     related,
     schema::{
-        ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, SENTENCES, SITE_VIEWS, VIEWS,
-        schema,
+        ADDED, DURATION, Fields, HERE, KEY, NAME, NAMES, NameTokenizer, PRINT, PUBLISHED, RATING, SENTENCES,
+        SITE_VIEWS, VIEWS, schema,
     },
     sorting::Sorting,
     tokens::{self, Source},
@@ -95,6 +95,7 @@ impl SearchIndex {
         let index =
             Index::builder().schema(schema).settings(settings()).open_or_create(IndexFiles::open(dir)?)?;
         index.tokenizers().register(SENTENCES, SentenceTokenizer);
+        index.tokenizers().register(NAMES, NameTokenizer);
         let (writer, reader) = (new_writer(&index)?, new_reader(&index)?);
         let (reader, writer) = (Opaque::new(reader), Opaque::new(Mutex::new(Some(writer))));
         Ok(Self { fields, reader, writer, dir: dir.to_owned(), visible: Arc::default() })
@@ -160,7 +161,9 @@ impl SearchIndex {
         for (key, document) in all {
             let term = Term::from_field_u64(self.fields.key, *key);
             // The commit reads the same bytes in a thread whose panic ends the process, so damage must show here first.
-            searcher.search(&exact(term.clone()), &DocSetCollector)?;
+            if searcher.doc_freq(&term)? > 0 {
+                searcher.search(&exact(term.clone()), &DocSetCollector)?;
+            }
             writer.delete_term(term);
             if let Some(document) = document {
                 writer.add_document(self.fields.document(*key, document))?;
@@ -492,7 +495,9 @@ fn settings() -> IndexSettings {
 }
 
 fn new_writer(index: &Index) -> Result<IndexWriter, TantivyError> {
-    index.writer_with_num_threads(1, ARENA_BYTES)
+    // Each further thread would keep the memory of its last merge.
+    let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1);
+    index.writer_with_options(options.memory_budget_per_thread(ARENA_BYTES).build())
 }
 
 fn new_reader(index: &Index) -> Result<IndexReader, TantivyError> {

@@ -9,7 +9,7 @@ use tantivy::{
     schema::{
         FAST, Field, INDEXED, IndexRecordOption, STORED, STRING, Schema, TextFieldIndexing, TextOptions,
     },
-    tokenizer::{PreTokenizedString, Token},
+    tokenizer::{PreTokenizedStream, PreTokenizedString, Token, Tokenizer},
 };
 
 use super::{
@@ -37,6 +37,23 @@ pub(super) const ADDED: &str = "added";
 pub(super) const PUBLISHED: &str = "published";
 /// Name of the tokenizer for the texts of a video.
 pub(super) const SENTENCES: &str = "sentences";
+/// Name of the tokenizer for titles, tags and names. Stored indexes have tantivy's default name in their schema.
+pub(super) const NAMES: &str = "default";
+
+/// Splits titles, tags and names. tantivy would pass tokens that are made beforehand to its thread as JSON.
+#[derive(Clone)]
+pub(super) struct NameTokenizer;
+
+impl Tokenizer for NameTokenizer {
+    type TokenStream<'a> = PreTokenizedStream;
+
+    fn token_stream<'a>(&'a mut self, text: &'a str) -> PreTokenizedStream {
+        let mut tokens = tokens::all(&tokens::units(text), Source::Name);
+        tokens.extend(tokens::mixed_words(text));
+        tokens.sort_by_key(|token| token.place);
+        for_index(tokens).into()
+    }
+}
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fields {
@@ -81,10 +98,9 @@ pub(super) struct Fields {
 
 pub(super) fn schema() -> (Schema, Fields) {
     let mut schema = Schema::builder();
-    // Titles, tags and names are already split into tokens, so their tokenizer does not matter.
     let indexing = TextFieldIndexing::default().set_index_option(IndexRecordOption::WithFreqsAndPositions);
     let sentences = TextOptions::default().set_indexing_options(indexing.clone().set_tokenizer(SENTENCES));
-    let text = TextOptions::default().set_indexing_options(indexing);
+    let text = TextOptions::default().set_indexing_options(indexing.set_tokenizer(NAMES));
     let fields = Fields {
         key: schema.add_u64_field(KEY, INDEXED | FAST),
         fingerprint: schema.add_u64_field(PRINT, FAST),
@@ -164,25 +180,25 @@ impl Fields {
         doc.add_text(self.id, from.id.as_str());
         doc.add_text(self.name, sort_name(&from.title));
         for title in std::iter::once(&from.title).chain(&from.earlier_titles) {
-            doc.add_pre_tokenized_text(self.title, tokenized(title));
+            doc.add_text(self.title, title);
             mention_marks(title).into_iter().for_each(|mark| doc.add_u64(self.marks, mark));
         }
         from.mentions.iter().chain(&from.files).for_each(|mark| doc.add_u64(self.marks, *mark));
-        doc.add_pre_tokenized_text(self.creator, tokenized(&from.creator));
+        doc.add_text(self.creator, &from.creator);
         for text in [&from.title, &from.creator].into_iter().chain(&from.earlier_titles).chain(&from.tags) {
-            doc.add_pre_tokenized_text(self.symbols, for_index(tokens::symbols(text)));
+            add_symbols(&mut doc, self.symbols, text);
         }
-        doc.add_pre_tokenized_text(self.creator_symbols, for_index(tokens::symbols(&from.creator)));
+        add_symbols(&mut doc, self.creator_symbols, &from.creator);
         doc.add_text(self.texts, &from.sentences);
         for tag in &from.tags {
-            doc.add_pre_tokenized_text(self.tags, tokenized(tag));
+            doc.add_text(self.tags, tag);
             let tag = text::fold(tag);
             doc.add_u64(self.marks, mark_key("tag", &tag));
             doc.add_text(self.tag, tag);
         }
         from.mirrors.iter().for_each(|group| doc.add_u64(self.marks, mark_key("mirror", group)));
         from.folders.keys.iter().for_each(|key| doc.add_u64(self.marks, *key));
-        from.folders.names.iter().for_each(|name| doc.add_pre_tokenized_text(self.folders, tokenized(name)));
+        from.folders.names.iter().for_each(|name| doc.add_text(self.folders, name));
         if let Some(maker) = &from.creator_id {
             let maker = maker_term(from.id.site(), maker);
             doc.add_u64(self.marks, mark_key("creator", &maker));
@@ -221,10 +237,11 @@ impl Fields {
     }
 }
 
-fn tokenized(text: &str) -> PreTokenizedString {
-    let mut tokens = [tokens::all(&tokens::units(text), Source::Name), tokens::mixed_words(text)].concat();
-    tokens.sort_by_key(|token| token.place);
-    for_index(tokens)
+fn add_symbols(doc: &mut TantivyDocument, field: Field, text: &str) {
+    let symbols = tokens::symbols(text);
+    if !symbols.is_empty() {
+        doc.add_pre_tokenized_text(field, for_index(symbols));
+    }
 }
 
 fn for_index(tokens: Vec<tokens::Token>) -> PreTokenizedString {
