@@ -10,6 +10,10 @@ const PURGE_KIB: c_long = 4 << 10;
 /// mimalloc's own delay for returning memory. It has no timer, and checks the delay only while the program allocates.
 const PURGE_INTERVAL: Duration = Duration::from_secs(4);
 
+/// Time after which an idle thread of the runtime ends. Each thread keeps about 5 MiB of partly used pages. Idle threads take turns,
+/// so with Tokio's 10 s a busy node would keep all the dozens that its start has needed.
+pub(crate) const IDLE_THREAD_LIFE: Duration = Duration::from_millis(200);
+
 pub(crate) fn configure() {
     mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_immediate_size, PURGE_KIB);
 }

@@ -397,7 +397,10 @@ pub fn main() -> ExitCode {
     crate::allocator::configure();
     let cli = parse();
     let dir = cli.global.data_dir();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .thread_keep_alive(crate::allocator::IDLE_THREAD_LIFE)
+        .enable_all()
+        .build();
     let done = runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(dispatch(cli)));
     // Nothing to do if the data folder does not exist.
     let handed = if dir.exists() { ownership::hand_over(&dir) } else { Ok(()) };
