@@ -92,13 +92,11 @@ impl Page {
         self.forms.iter().find(|form| form.edits().is_some() && form.action() == path)
     }
 
-    /// The form that can send these fields to this path.
+    /// The form that can send these fields to this path, or else one that has only lost some of them since.
     pub(super) fn sender(&self, path: &str, fields: &[Field]) -> Option<&Form> {
-        self.forms.iter().find(|form| {
-            let mut others = form.controls.iter().filter_map(|control| control.tag.get("formaction"));
-            (form.action() == path || others.any(|address| path_of(address) == path))
-                && fields.iter().all(|field| form.controls.iter().any(|control| control.can_send(field)))
-        })
+        let forms = || self.forms.iter().filter(|form| form.sends_to(path));
+        let complete = forms().find(|form| fields.iter().all(|field| form.can_send(field)));
+        complete.or_else(|| forms().find(|form| form.can_send_rest(fields)))
     }
 }
 
@@ -110,6 +108,25 @@ impl Form {
     /// The address of the page on which this form has the stored values, if it edits them.
     pub(super) fn edits(&self) -> Option<&str> {
         self.tag.get("data-edits")
+    }
+
+    fn sends_to(&self, path: &str) -> bool {
+        let mut others = self.controls.iter().filter_map(|control| control.tag.get("formaction"));
+        self.action() == path || others.any(|address| path_of(address) == path)
+    }
+
+    fn can_send(&self, field: &Field) -> bool {
+        self.controls.iter().any(|control| control.can_send(field))
+    }
+
+    /// Whether the form has the clicked button, and can send the fields whose names it still has.
+    fn can_send_rest(&self, fields: &[Field]) -> bool {
+        let is_known = |(name, _): &&Field| self.controls.iter().any(|control| control.name == *name);
+        let rest: Vec<_> = fields.iter().filter(is_known).collect();
+        let mut buttons = self.controls.iter().filter(|control| control.kind == Kind::Button);
+        !rest.is_empty()
+            && rest.iter().all(|field| self.can_send(field))
+            && buttons.any(|button| button.name.is_empty() || rest.iter().any(|field| button.can_send(field)))
     }
 }
 

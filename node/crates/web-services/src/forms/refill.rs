@@ -96,4 +96,15 @@ mod tests {
         assert_eq!(values, ["2", "</textarea>", "", "", "\"><b>"]);
         assert_eq!(with_reason(&form(1), "/a", &fields, "Why"), None);
     }
+
+    #[test]
+    fn a_form_that_has_lost_a_box_keeps_the_other_input_but_gets_none_of_another_button() {
+        let html = r#"<form action="/a" method="post"><input name="text"><button name="do" value="save"></button></form>"#;
+        let refill = |name: &str, value: &str| {
+            let fields = [("text", "typed"), ("box", "on"), (name, value)];
+            with_reason(html, "/a", &fields.map(|(name, value)| (name.to_owned(), value.to_owned())), "Why")
+        };
+        assert!(refill("do", "save").unwrap().contains("typed"));
+        assert_eq!([refill("do", "remove"), refill("undo", "yes")], [None, None]);
+    }
 }
