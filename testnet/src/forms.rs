@@ -29,9 +29,12 @@ pub struct Button {
     pub fields: Vec<(String, String)>,
     /// The names of the controls, each with an option's value, or with none for typed text.
     controls: Vec<(String, Option<String>)>,
-    /// The names of the fields for typed text, except passwords.
+    /// The names of the fields for typed text, except secrets.
     pub texts: Vec<String>,
-    pub passwords: Vec<String>,
+    /// The names of the fields with passwords or with `data-secret`.
+    pub secrets: Vec<String>,
+    /// The names of the fields for files.
+    pub files: Vec<String>,
     pub sends_files: bool,
     /// The attributes of the button itself.
     pub attributes: BTreeMap<String, String>,
@@ -161,10 +164,13 @@ fn buttons_of(html: &str) -> Vec<Button> {
                 form.controls.push((name.clone(), Some(get("value"))));
                 form.fields.extend(attributes.contains_key("checked").then(|| (name, get("value"))));
             }
+            ("input", "file") => form.files.push(name),
             ("input" | "textarea", kind) => {
                 match kind {
                     "hidden" => {}
-                    "password" => form.passwords.push(name.clone()),
+                    _ if kind == "password" || attributes.contains_key("data-secret") => {
+                        form.secrets.push(name.clone())
+                    }
                     _ if name.is_empty() => {}
                     _ => form.texts.push(name.clone()),
                 }
