@@ -188,20 +188,27 @@ pub fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 /// Whether an error means that the disk, or the user's quota on it, is full.
 #[must_use]
 pub fn is_full(error: &(dyn Error + 'static)) -> bool {
-    let mut next = Some(error);
-    while let Some(error) = next {
-        let io = error.downcast_ref::<io::Error>();
-        let kind = io.map(io::Error::kind);
-        if matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)) {
-            return true;
-        }
-        next = match io {
-            // For an I/O error that wraps another error, `source` skips the wrapped one.
-            Some(io) => io.get_ref().map(|wrapped| wrapped as &(dyn Error + 'static)),
-            None => error.source(),
-        };
-    }
-    false
+    causes(error)
+        .filter_map(|cause| cause.downcast_ref::<io::Error>())
+        .any(|io| matches!(io.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
+}
+
+/// The refusal behind an error, if the limit for the data folder has caused it.
+#[must_use]
+pub fn refusal_at_limit(error: &(dyn Error + 'static)) -> Option<DiskFull> {
+    causes(error)
+        .find_map(|cause| cause.downcast_ref::<DiskFull>())
+        .copied()
+        .filter(|full| full.limit.is_some())
+}
+
+/// An error, and the errors that it wraps.
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
+        // For an I/O error that wraps another error, `source` skips the wrapped one.
+        Some(io) => io.get_ref().map(|wrapped| wrapped as &(dyn Error + 'static)),
+        None => error.source(),
+    })
 }
 
 /// Disk space in bytes.
@@ -409,8 +416,9 @@ impl DiskFull {
         if self.is_missing {
             return "The disk with this node's videos is missing.".to_owned();
         }
-        let usage = if let Some(SpaceLimit { used, most }) = self.limit {
-            format!("The node uses {} of at most {} (total_gb).", size(used), size(most))
+        let usage = if let Some(limit) = self.limit {
+            // A waiting job stores this message. The space in use would be false as soon as its temporary files are gone.
+            format!("The node's limit of {} (total_gb) leaves too little space.", size(limit.most))
         } else {
             let (free, reserved) = (size(self.room.free), size(self.room.keep_free));
             format!("The node's disk has only {free} free, and {reserved} are reserved (keep_free_mb).")
@@ -505,10 +513,10 @@ mod tests {
         let refused = disk.check(3 << 20).unwrap_err();
         let message = refused.to_string();
         assert!(
-            message.contains("at most 6.3 MB") && message.contains("Delete videos or raise the limit"),
+            message.contains("limit of 6.3 MB") && message.contains("Delete videos or raise the limit"),
             "{message}"
         );
-        assert!(refused.cause().ends_with("(total_gb). 3.1 MB more are needed."), "{message}");
+        assert!(refused.cause().ends_with("too little space. 3.1 MB more are needed."), "{message}");
         assert!(share.lacking(4 << 20) > 0 && share.room(0) == 0, "copies for groups make way");
         disk.set_limit(None);
         assert!(disk.check(3 << 20).is_ok() && share.room(0) > 6 << 20);

@@ -184,6 +184,10 @@ impl Failure {
         if matches!(error.downcast_ref(), Some(BlobError::Bucket { .. })) {
             return Self::new(Code::Transient, format!("This node's disk or database failed: {error}"));
         }
+        if let Some(full) = disk::refusal_at_limit(&*error) {
+            // The refused write is only one blob, so its size is not what the job needs.
+            return Self::new(Code::DiskFull, DiskFull { wanted: 0, ..full }.to_string());
+        }
         if disk::is_full(&*error) {
             return Self::new(
                 Code::DiskFull,
@@ -268,5 +272,16 @@ mod tests {
         .map(|failure| failure.code);
         use Code::{DiskFull, LocalIo};
         assert_eq!(codes, [DiskFull, DiskFull, DiskFull, DiskFull, LocalIo, LocalIo]);
+    }
+
+    #[test]
+    fn a_blob_beyond_the_limit_is_not_blamed_on_the_disk() {
+        let room = disk::DiskSpace { free: 1 << 40, total: 1 << 41, keep_free: 0 };
+        let limit = Some(disk::SpaceLimit { used: 46_000_000, most: 42_000_000 });
+        let refused = DiskFull { room, wanted: 1000, limit, is_missing: false };
+        let failure = Failure::local(BlobError::Full(io::Error::new(io::ErrorKind::StorageFull, refused)));
+        assert_eq!((failure.code, failure.lacks), (Code::DiskFull, 0));
+        let message = failure.to_string();
+        assert!(message.contains("limit of 42.0 MB") && !message.contains("46.0"), "{message}");
     }
 }
