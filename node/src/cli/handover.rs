@@ -172,10 +172,12 @@ pub(super) fn print_preview(preview: &TicketPreview, encrypted_copies: Option<bo
 fn print_group(preview: &TicketPreview) {
     let name = &preview.name;
     let Some(group) = &preview.group else {
-        return print(format_args!(
-            "{name}: no member has confirmed the ticket, so the group's size is unknown, and it may be public. \
-             The members may be offline, or the ticket may be used or revoked."
-        ));
+        let cause = if preview.declined {
+            "a member is online, but has declined the ticket. It is probably used or revoked."
+        } else {
+            "no member could be reached."
+        };
+        return print(format_args!("{name}: {cause} The group's size is unknown, and it may be public."));
     };
     let kind = if group.private { "private" } else { "public: everybody sees its videos" };
     print(format_args!(

@@ -106,8 +106,12 @@ impl Previews {
     }
 
     /// Asks a node for the figures.
-    pub(super) async fn ask(&self, node: &NodeId, request: &PreviewRequest) -> Option<GroupPreview> {
-        self.request(node, PROTOCOL, request).await
+    pub(super) async fn ask(
+        &self,
+        node: &NodeId,
+        request: &PreviewRequest,
+    ) -> Result<GroupPreview, NoResponse> {
+        self.exchange(node, PROTOCOL, request).await
     }
 
     /// Requests the preview of a public group. A response about another group is discarded.

@@ -64,7 +64,8 @@ pub(super) async fn preview(
         page.warnings.push(tr("preview-port").into());
     }
     let Some(group) = preview.group else {
-        page.warnings.push(tr("preview-unknown").into());
+        let cause = if preview.declined { tr("preview-declined") } else { tr("preview-offline") };
+        page.warnings.extend([cause, tr("preview-unknown")].map(String::from));
         return Ok(Html(horahora_web::join(&page)));
     };
     let encrypted_bytes = preview.encrypted_copies.and_then(|sizes| sizes.friend_bytes).unwrap_or(0);

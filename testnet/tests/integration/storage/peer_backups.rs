@@ -18,7 +18,7 @@ use crate::support::{
 };
 
 const BACKUP: &str = "/settings?section=backup";
-const NOT_SENT: &str = "No friend has confirmed a backup yet";
+const NOT_SENT: &str = "No other member has confirmed a backup yet";
 const RESTORE: &str = "/setup/restore";
 const LOST: &str = "/overview?state=lost";
 

@@ -48,9 +48,9 @@ impl AddressScope {
 /// Why there is no preview of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NoPreview {
-    /// No node of the link could be reached.
+    /// No node of the link or ticket could be reached.
     Offline,
-    /// The reached nodes no longer have the group.
+    /// The reached nodes no longer have the group, or decline the ticket.
     Unsupported,
 }
 

@@ -21,8 +21,8 @@ use tokio::{
     time::{MissedTickBehavior, interval, timeout},
 };
 
-use super::{FeedSync, answer::copies, heads::compare_with};
-use crate::{REQUEST_LIMIT, swarm::Command};
+use super::{FeedSync, NoPreview, answer::copies, heads::compare_with};
+use crate::{REQUEST_LIMIT, preview::NoResponse, swarm::Command};
 
 /// Interval between attempts to redeem a ticket.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
@@ -64,7 +64,7 @@ pub async fn join_group(sync: &FeedSync, text: &str) -> Result<Joining, Membersh
     try_join(sync, &id, &ticket).await
 }
 
-/// Asks the nodes in a ticket for the figures of its group, without joining. They are `None` if no node provides them.
+/// Asks the nodes in a ticket for the figures of its group, without joining.
 ///
 /// # Errors
 /// When the text is not a valid ticket, or the ticket has expired.
@@ -72,15 +72,18 @@ pub async fn join_group(sync: &FeedSync, text: &str) -> Result<Joining, Membersh
 pub async fn preview_group(
     sync: &FeedSync,
     text: &str,
-) -> Result<(Ticket, Option<GroupPreview>), MembershipError> {
+) -> Result<(Ticket, Result<GroupPreview, NoPreview>), MembershipError> {
     let (_, ticket) = membership::read_ticket(text)?;
     let request = PreviewRequest { invite: ticket.invite.clone() };
+    let mut cause = NoPreview::Offline;
     for node in reach(sync, &ticket).await? {
-        if let Some(preview) = sync.deps().net.previews().ask(&node, &request).await {
-            return Ok((ticket, Some(preview)));
+        match sync.deps().net.previews().ask(&node, &request).await {
+            Ok(preview) => return Ok((ticket, Ok(preview))),
+            Err(NoResponse::Refused) => cause = NoPreview::Unsupported,
+            Err(NoResponse::Unreachable) => {}
         }
     }
-    Ok((ticket, None))
+    Ok((ticket, Err(cause)))
 }
 
 pub(super) async fn keep_joining(sync: &FeedSync) {

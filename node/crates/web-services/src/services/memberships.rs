@@ -19,7 +19,7 @@ use horahora_ledger::{
     groups::View,
     reuse::{Freshness, archive_rows},
 };
-use horahora_net::{FeedSync, Joining, Net, for_ticket, is_public, join_group, preview_group};
+use horahora_net::{FeedSync, Joining, Net, NoPreview, for_ticket, is_public, join_group, preview_group};
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     group::{GroupId, Role, fold::Gone},
@@ -68,6 +68,7 @@ pub const ONLY_ME: &str = "me";
 pub struct TicketPreview {
     pub name: String,
     pub group: Option<GroupSize>,
+    pub declined: bool,
     pub encrypted_copies: Option<EncryptedSizes>,
 }
 
@@ -385,7 +386,8 @@ impl Memberships {
     pub async fn preview(&self, ticket: &str) -> Result<TicketPreview, ApiError> {
         let (ticket, preview) = preview_group(&self.sync, ticket).await?;
         let keeps_copies = ticket.invite().is_ok_and(|invite| invite.role >= Role::Member);
-        let group = preview.map(|preview| GroupSize {
+        let declined = preview == Err(NoPreview::Unsupported);
+        let group = preview.ok().map(|preview| GroupSize {
             private: preview.private,
             members: preview.members.into(),
             videos: preview.videos,
@@ -394,7 +396,7 @@ impl Memberships {
             share_bytes: if keeps_copies { preview.share_bytes() } else { 0 },
             free_bytes: self.config.share.room(self.catalogue.holdings.totals().bytes),
         });
-        Ok(TicketPreview { name: ticket.name, group, encrypted_copies: None })
+        Ok(TicketPreview { name: ticket.name, group, declined, encrypted_copies: None })
     }
 
     /// The forecast for a number of copies. It plans all videos, so without [`Freshness::Current`] all viewers share the latest one.

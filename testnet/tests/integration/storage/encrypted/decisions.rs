@@ -55,11 +55,11 @@ async fn overview_counts_unsent_changes_and_a_hidden_video_is_not_safe_before_th
     let is_one_unsafe = |safety: &Value| safety["states"][3]["videos"] == 1 && safety["unsent_changes"] != 0;
     wait_for_safety(&owner, "only the hidden video stops counting", is_one_unsafe).await;
     let admin = Browser::admin(&owner).await;
-    assert!(admin.get("/overview").await.html().await.contains("not at a friend yet"));
+    assert!(admin.get("/overview").await.html().await.contains("not at another member yet"));
     friend.restart().await.unwrap();
     wait_until_safe(&owner, 2).await;
     until_sent(&owner).await;
-    assert!(!admin.get("/overview").await.html().await.contains("not at a friend yet"));
+    assert!(!admin.get("/overview").await.html().await.contains("not at another member yet"));
 }
 
 #[tokio::test]
