@@ -1,7 +1,5 @@
 //! Approval: lists the videos that wait for it, publishes the verdicts of members, and applies them to jobs and videos.
 
-use std::collections::BTreeSet;
-
 use horahora_ledger::{
     apply::admission::{self, Affected},
     approval::Approvals,
@@ -17,20 +15,13 @@ use horahora_protocol::{
     limits,
     step_limit::StepLimit,
 };
-use horahora_sources::of_link;
-use horahora_storage::{
-    db::{Batch, StoreError, blocking_wait},
-    tables::VideoRow,
-};
-use horahora_system::{
-    tasks::{Tasks, spawn_blocking},
-    text::fold,
-};
+use horahora_storage::db::{Batch, StoreError, blocking_wait};
+use horahora_system::tasks::{Tasks, spawn_blocking};
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 
 use super::{
     RequestError,
-    waiting::{Index, Queue, WaitingVideos},
+    waiting::{Queue, WaitingVideos},
 };
 use crate::jobs::{Deps, Jobs};
 
@@ -44,33 +35,6 @@ pub struct Filter {
     pub category: Option<String>,
     /// Only videos with all of these words in the title, creator, tags or ID. Case does not matter.
     pub words: String,
-}
-
-impl Filter {
-    /// The words, each as an ID and as text. A link stands for its video.
-    fn terms(&self) -> Vec<(String, String)> {
-        let id = |word| {
-            of_link(word)
-                .or_else(|| of_link(&format!("https://{word}")))
-                .map_or_else(|| word.to_owned(), |id| id.to_string())
-        };
-        self.words.split_whitespace().map(|word| (id(word), fold(word))).collect()
-    }
-
-    fn has_category(&self, category: Option<&str>) -> bool {
-        self.category.as_ref().is_none_or(|wanted| category.unwrap_or_default() == wanted)
-    }
-
-    fn has_terms(terms: &[(String, String)], video: &VideoRow) -> bool {
-        let text = || {
-            let parts = [video.title.as_str(), video.creator.as_deref().unwrap_or_default()];
-            let parts: Vec<_> = parts.into_iter().chain(video.tags.iter().map(String::as_str)).collect();
-            fold(&parts.join("\n"))
-        };
-        // A part of an ID, such as a number, would match unrelated videos.
-        let is_id = |word: &str| [video.id.as_str(), video.id.site_id(), &video.url].contains(&word);
-        terms.iter().all(|(id, word)| is_id(id) || text().contains(word))
-    }
 }
 
 /// Publishes and applies verdicts.
@@ -212,32 +176,9 @@ impl Approver {
         filter: &Filter,
         limit: usize,
     ) -> Result<Queue, StoreError> {
-        // The first read of a long queue takes seconds, and so does a search for words.
-        blocking_wait(|| self.search(group, step, filter, limit))
-    }
-
-    fn search(
-        &self,
-        group: &GroupId,
-        step: Step,
-        filter: &Filter,
-        limit: usize,
-    ) -> Result<Queue, StoreError> {
-        let (rules, terms) = (self.approvals.rules(group), filter.terms());
-        let mut with_terms = BTreeSet::new();
-        if !terms.is_empty() {
-            for id in self.queues.read((*group, step), &rules, Index::ids)? {
-                if self.catalogue.video(&id)?.is_some_and(|video| Filter::has_terms(&terms, &video)) {
-                    with_terms.insert(id);
-                }
-            }
-        }
-        let queue = self.queues.read((*group, step), &rules, |index| {
-            index.summary(
-                |id, category| filter.has_category(category) && (terms.is_empty() || with_terms.contains(id)),
-                limit,
-            )
-        })?;
+        let rules = self.approvals.rules(group);
+        // The first read of a long queue takes seconds, and so does the first search for words.
+        let queue = blocking_wait(|| self.queues.read((*group, step), &rules, filter, limit))?;
         Ok(queue.filter_map(|id| self.catalogue.video(&id).ok()?))
     }
 

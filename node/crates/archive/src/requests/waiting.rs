@@ -17,8 +17,13 @@ use horahora_storage::{
     db::{Changes, Store, StoreError, if_readable},
     tables::{Code, JOBS, JobKey, JobRow, Lane, OPEN_JOBS, VIDEOS, VideoRow},
 };
-use horahora_system::tasks::spawn_blocking;
+use horahora_system::{clock, tasks::spawn_blocking};
 use parking_lot::Mutex;
+
+use self::words::{Text, Words};
+use super::Filter;
+
+mod words;
 
 /// Rows per database read.
 const PAGE: StepLimit = StepLimit::new("approval queue page", 200, 1..=5);
@@ -26,6 +31,8 @@ const PAGE: StepLimit = StepLimit::new("approval queue page", 200, 1..=5);
 const MAX_COUNTED: usize = 30;
 /// Time for which changes are collected while nobody reads a queue. A download changes its rows many times.
 const COLLECT: Duration = Duration::from_secs(10);
+/// Time for which the texts of a queue stay in memory after a search. They take more memory than the rest of the queue.
+const TEXTS_KEPT_MS: u64 = 30 * 60_000;
 
 type Indexes = BTreeMap<(GroupId, Step), Index>;
 
@@ -74,24 +81,31 @@ impl WaitingVideos {
         Self { changes: store.follow(&[VIDEOS.name(), JOBS.name()]), store, indexes: Arc::default() }
     }
 
-    /// Reads the current state of a queue. This blocks.
-    pub(super) fn read<T>(
+    /// Counts the current state of a queue, and returns its first videos that match the filter. This blocks.
+    pub(super) fn read(
         &self,
         (group, step): (GroupId, Step),
         rules: &Rules,
-        read: impl FnOnce(&Index) -> T,
-    ) -> Result<T, StoreError> {
+        filter: &Filter,
+        limit: usize,
+    ) -> Result<Queue<VideoId>, StoreError> {
+        let words = Words::of(&filter.words);
+        let searched = (!words.is_empty()).then(clock::steady);
         // A writer reports its changes after it has stored them.
         drop(self.store.changing());
         let mut indexes = self.indexes.lock();
         self.update(&mut indexes)?;
-        let index = match indexes.remove(&(group, step)) {
-            Some(index) if index.rules.categories == rules.categories => index,
-            _ => self.fill(Index::new(group, step, rules))?,
+        let is_usable = |index: &Index| {
+            index.rules.categories == rules.categories && (words.is_empty() || index.searched.is_some())
         };
-        let result = read(&index);
+        let mut index = match indexes.remove(&(group, step)).filter(is_usable) {
+            Some(index) => Index { searched: searched.or(index.searched), ..index },
+            None => self.fill(Index { searched, ..Index::new(group, step, rules) })?,
+        };
+        let queue = index.summary(filter.category.as_deref(), &words, limit);
+        index.drop_unused_texts(clock::steady());
         indexes.insert((group, step), index);
-        Ok(result)
+        Ok(queue)
     }
 
     /// Keeps applying the changes, so that they do not pile up.
@@ -155,13 +169,15 @@ impl WaitingVideos {
 
 /// The videos that wait in one group and step.
 #[derive(Debug)]
-pub(super) struct Index {
+struct Index {
     group: GroupId,
     step: Step,
     rules: Rules,
     videos: BTreeMap<VideoId, Entry>,
     creators: Numbers,
     tags: Numbers,
+    /// Time of the last search for words, while the entries have their texts.
+    searched: Option<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -173,24 +189,27 @@ struct Entry {
     category: Option<u32>,
     creator: Option<u32>,
     tags: Box<[u32]>,
+    text: Option<Box<Text>>,
 }
 
 impl Index {
     fn new(group: GroupId, step: Step, rules: &Rules) -> Self {
         let (creators, tags) = (Numbers::default(), Numbers::default());
-        Self { group, step, rules: rules.clone(), videos: BTreeMap::new(), creators, tags }
+        Self { group, step, rules: rules.clone(), videos: BTreeMap::new(), creators, tags, searched: None }
     }
 
-    pub(super) fn ids(&self) -> Vec<VideoId> {
-        self.videos.keys().cloned().collect()
+    fn drop_unused_texts(&mut self, now: Timestamp) {
+        if self.searched.take_if(|searched| now.ms_since(*searched) > TEXTS_KEPT_MS).is_some() {
+            self.videos.values_mut().for_each(|entry| entry.text = None);
+        }
     }
 
-    /// Counts the queue, and returns the first videos that `fits` selects by their IDs and categories.
-    pub(super) fn summary(
-        &self,
-        fits: impl Fn(&VideoId, Option<&str>) -> bool,
-        limit: usize,
-    ) -> Queue<VideoId> {
+    /// `wanted` is a category's name, which is empty for the videos without one.
+    fn summary(&self, wanted: Option<&str>, words: &Words, limit: usize) -> Queue<VideoId> {
+        let fits = |id: &VideoId, entry: &Entry| {
+            wanted.is_none_or(|wanted| self.category(entry.category).unwrap_or_default() == wanted)
+                && (words.is_empty() || entry.text.as_ref().is_some_and(|text| words.are_in(id, text)))
+        };
         let mut categories = BTreeMap::<Option<u32>, u64>::new();
         let (mut creators, mut tags) = (vec![0; self.creators.0.len()], vec![0; self.tags.0.len()]);
         let mut first_videos = vec![None::<(u64, &VideoId)>; creators.len()];
@@ -198,7 +217,7 @@ impl Index {
         for (id, entry) in &self.videos {
             since = Some(since.map_or(entry.added, |since| since.min(entry.added)));
             *categories.entry(entry.category).or_default() += 1;
-            if !fits(id, self.category(entry.category)) {
+            if !fits(id, entry) {
                 continue;
             }
             found.push((entry.place, id, entry.category));
@@ -258,6 +277,7 @@ impl Index {
             category: category.map(|(position, _)| position),
             creator: creator.map(|creator| self.creators.of(&creator)),
             tags: video.tags.iter().map(|tag| self.tags.of(tag)).collect(),
+            text: self.searched.map(|_| Box::new(Text::of(video))),
         };
         self.videos.insert(id.clone(), entry);
     }
@@ -334,9 +354,7 @@ mod tests {
             JobRow { state: State::Waiting, code, ..job }.put(&mut tx);
             tx.commit().unwrap();
         };
-        let queue = |rules: &Rules| {
-            waiting.read((group, Step::Fetch), rules, |index| index.summary(|_, _| true, 1)).unwrap()
-        };
+        let queue = |rules: &Rules| waiting.read((group, Step::Fetch), rules, &Filter::default(), 1).unwrap();
         put("b", 1, "piano", Some(Code::Approval));
         put("a", 2, "violin", Some(Code::Approval));
         let first = queue(&Rules::default());
@@ -351,5 +369,13 @@ mod tests {
         let strings = Category { name: "Strings".to_owned(), words: vec!["violin".to_owned()] };
         let third = queue(&Rules { categories: vec![strings], ..Rules::default() });
         assert_eq!(third.categories, BTreeMap::from([(Some("Strings".to_owned()), 2)]));
+
+        let found = |words: &str| {
+            let filter = Filter { words: words.to_owned(), ..Filter::default() };
+            waiting.read((group, Step::Fetch), &Rules::default(), &filter, 1).unwrap().found
+        };
+        assert_eq!(["", "VIOL", "viol example:c", "example", "drum"].map(found), [2, 2, 1, 0, 0]);
+        put("c", 3, "drum", Some(Code::Approval));
+        assert_eq!(["viol", "drum"].map(found), [1, 1]);
     }
 }
