@@ -30,6 +30,7 @@ mod cases;
 mod exclusions;
 mod history;
 mod judged;
+pub mod search;
 mod votes;
 
 pub use judged::normalised;

@@ -10,11 +10,15 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{CAPTURES, CREATORS, VIDEOS, creator_key},
+    tables::{CREATORS, ManifestSummary, creator_key},
 };
 
 use crate::{
-    approval::{normalised, subjects_of},
+    approval::{
+        normalised,
+        search::{WantedTags, captures_where},
+        subjects_of,
+    },
     catalogue::Catalogue,
 };
 
@@ -56,15 +60,10 @@ impl Affected {
 
     /// The videos that can change, unless all can. This blocks.
     pub(super) fn videos(&self, catalogue: &Catalogue) -> Result<BTreeSet<VideoId>, StoreError> {
-        let (store, mut creators, mut found) = (&catalogue.store, BTreeSet::new(), BTreeSet::new());
+        let (mut creators, mut found) = (BTreeSet::new(), self.search(catalogue)?);
         for subject in &self.subjects {
             match subject {
-                Subject::Video(id) => {
-                    for id in catalogue.with_recordings(id, &Batch::default())? {
-                        let creator = catalogue.video(&id)?.and_then(|video| video.creator_id);
-                        creators.extend(creator.map(|creator| creator_key(id.site(), &creator)));
-                    }
-                }
+                Subject::Video(id) => found.extend(catalogue.with_recordings(id, &Batch::default())?),
                 Subject::Creator { site, id } => {
                     let main = catalogue.creators.main_id(site, id)?;
                     creators.extend([creator_key(site, id), creator_key(site, &main)]);
@@ -72,25 +71,40 @@ impl Affected {
                 Subject::Tag(_) => {}
             }
         }
+        // The state of one video can decide whether its creator was new, also under earlier rules.
+        for id in &found {
+            let creator = catalogue.video(id)?.and_then(|video| video.creator_id);
+            creators.extend(creator.map(|creator| creator_key(id.site(), &creator)));
+        }
         for creator in &creators {
-            for page in store.pages(&CREATORS, creator, PAGE) {
+            for page in catalogue.store.pages(&CREATORS, creator, PAGE) {
                 found.extend(page?.into_iter().map(|(_, id)| id));
             }
         }
+        Ok(found)
+    }
+
+    /// The videos with one of the tags, and those with a capture that names one of the creators.
+    fn search(&self, catalogue: &Catalogue) -> Result<BTreeSet<VideoId>, StoreError> {
+        let (mut tags, mut creators) = (WantedTags::among(&self.subjects), BTreeSet::new());
+        for subject in &self.subjects {
+            if let Subject::Creator { id, .. } = subject {
+                creators.insert(id);
+            }
+        }
+        let mut found = BTreeSet::new();
+        if let Some(tags) = &mut tags {
+            found.extend(tags.videos(catalogue)?);
+        } else if creators.is_empty() {
+            return Ok(found);
+        }
         // Each capture has its own creator and tags, which can differ from those in the row of its video.
-        if self.subjects.iter().any(|subject| !matches!(subject, Subject::Video(_))) {
-            for page in store.pages(&CAPTURES, b"", PAGE) {
-                found.extend(page?.into_iter().map(|(_, capture)| capture.video));
-            }
-        }
-        // Tags have no index, because it would multiply the rows that a long list writes.
-        if self.subjects.iter().any(|subject| matches!(subject, Subject::Tag(_))) {
-            let is_judged = |tag: &String| self.subjects.contains(&normalised(&Subject::tag(tag)));
-            for page in store.pages(&VIDEOS, b"", PAGE) {
-                let tagged = page?.into_iter().filter(|(_, video)| video.site_tags().iter().any(is_judged));
-                found.extend(tagged.map(|(_, video)| video.id));
-            }
-        }
+        let mut is_judged = |ManifestSummary { summary, .. }: &ManifestSummary| {
+            let creator = summary.creator.as_ref().and_then(|creator| creator.id.as_ref());
+            creator.is_some_and(|id| creators.contains(id))
+                || tags.as_mut().is_some_and(|tags| tags.has_any(&summary.tags))
+        };
+        found.extend(captures_where(catalogue, &mut is_judged)?.into_iter().map(|capture| capture.video));
         Ok(found)
     }
 }

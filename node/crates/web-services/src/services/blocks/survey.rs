@@ -2,16 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use horahora_ledger::{approval::normalised, catalogue::Catalogue};
+use horahora_ledger::{
+    approval::{
+        normalised,
+        search::{WantedTags, captures_where},
+    },
+    catalogue::Catalogue,
+};
 use horahora_protocol::{
-    Cid, VideoId,
+    VideoId,
     approval::{Step, Subject},
     belonging::Belonging,
     group::GroupId,
 };
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{SUMMARIES, VIDEOS, VideoRow, summary_key},
+    tables::{SUMMARIES, VideoRow, summary_key},
 };
 
 /// Rows per database read.
@@ -44,12 +50,9 @@ pub(super) fn earlier(
             page.iter().try_for_each(|(_, video)| add(video))?;
         }
     }
-    if wanted.iter().any(|subject| matches!(subject, Subject::Tag(_))) {
-        let is_wanted = |tag: &String| wanted.contains(&normalised(&Subject::tag(tag)));
-        for page in catalogue.store.pages(&VIDEOS, b"", PAGE) {
-            for (_, video) in page?.iter().filter(|(_, video)| video.site_tags().iter().any(is_wanted)) {
-                add(video)?;
-            }
+    if let Some(mut tags) = WantedTags::among(&wanted) {
+        for id in tags.videos(catalogue)? {
+            catalogue.video(&id)?.iter().try_for_each(&mut add)?;
         }
     }
     Ok(found)
@@ -116,17 +119,12 @@ pub(super) fn identical(
     if originals.is_empty() {
         return Ok(found);
     }
-    for page in catalogue.store.pages(&SUMMARIES, b"", PAGE) {
-        for (key, _) in page?.iter().filter(|(_, summary)| originals.contains(&summary.original)) {
-            // The key has two addresses of the same length, and that of the capture comes first.
-            let Ok(capture) = Cid::from_bytes(&key[..key.len() / 2]) else { continue };
-            if let Some(row) = catalogue.captures.row(&capture)?
-                && row.groups.contains(group)
-                && !videos.contains(&row.video)
-                && catalogue.video(&row.video)?.is_some_and(|video| !video.is_rejected_in(group))
-            {
-                found.insert(row.video);
-            }
+    for row in captures_where(catalogue, &mut |summary| originals.contains(&summary.original))? {
+        if row.groups.contains(group)
+            && !videos.contains(&row.video)
+            && catalogue.video(&row.video)?.is_some_and(|video| !video.is_rejected_in(group))
+        {
+            found.insert(row.video);
         }
     }
     Ok(found)
