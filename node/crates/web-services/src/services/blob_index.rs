@@ -16,9 +16,6 @@ use horahora_system::clock;
 use parking_lot::RwLock;
 use smallvec::SmallVec;
 
-/// The start of a blob's hash. It takes a quarter of the memory, and is too long to match by chance.
-type Prefix = [u8; 8];
-
 /// Nearly every blob belongs to one capture.
 pub(crate) type Captures = SmallVec<Cid, 1>;
 
@@ -26,10 +23,51 @@ pub(crate) type Captures = SmallVec<Cid, 1>;
 #[derive(Debug)]
 pub(crate) struct BlobIndex {
     catalogue: Catalogue,
-    /// Sorted, for each capture.
-    blobs: RwLock<BTreeMap<Cid, Box<[Prefix]>>>,
+    blobs: RwLock<Owners>,
     /// `None` until the first update.
     backlog: tokio::sync::Mutex<Option<Backlog>>,
+}
+
+/// The captures of each blob, by the first eight bytes of its hash. These take a quarter of the memory, and are too long to
+/// match by chance.
+#[derive(Debug, Default)]
+struct Owners {
+    captures: Vec<Cid>,
+    places: BTreeMap<Cid, Place>,
+    /// Sorted, under the first two bytes. A tree of all blobs would take twice the memory.
+    lists: BTreeMap<[u8; 2], Vec<([u8; 6], Place)>>,
+}
+
+/// A position in [`Owners::captures`]. As bytes, it needs no padding.
+type Place = [u8; 4];
+
+impl Owners {
+    fn of(&self, blob: &Cid) -> Captures {
+        let (start, rest) = prefix(blob);
+        let list = self.lists.get(&start).map_or(&[][..], Vec::as_slice);
+        let from_first = list[list.partition_point(|(other, _)| *other < rest)..].iter();
+        let matching = from_first.take_while(|(other, _)| *other == rest);
+        matching.map(|(_, place)| self.captures[u32::from_be_bytes(*place) as usize]).collect()
+    }
+
+    fn add(&mut self, capture: Cid, blobs: &[Cid]) {
+        let place = *self.places.entry(capture).or_insert_with(|| {
+            let place =
+                u32::try_from(self.captures.len()).expect("four billion captures do not fit into memory");
+            self.captures.push(capture);
+            place.to_be_bytes()
+        });
+        for (start, rest) in blobs.iter().map(prefix) {
+            let list = self.lists.entry(start).or_default();
+            if let Err(at) = list.binary_search(&(rest, place)) {
+                if list.len() == list.capacity() {
+                    // Doubling would leave a third of the memory unused.
+                    list.reserve_exact(list.len() / 8 + 1);
+                }
+                list.insert(at, (rest, place));
+            }
+        }
+    }
 }
 
 /// The manifests that are not in the index. An update that is cancelled leaves its remaining work here.
@@ -80,13 +118,7 @@ impl BlobIndex {
 
     /// The captures that had a blob at the last update. The node may have forgotten some of them since.
     pub(crate) fn captures_with(&self, blob: &Cid) -> Captures {
-        let wanted = prefix(blob);
-        let blobs = self.blobs.read();
-        blobs
-            .iter()
-            .filter(|(_, all)| all.binary_search(&wanted).is_ok())
-            .map(|(capture, _)| *capture)
-            .collect()
+        self.blobs.read().of(blob)
     }
 
     /// Adds the manifests that were stored since the last update.
@@ -98,7 +130,10 @@ impl BlobIndex {
         while let Some(manifest) = backlog.unread.first().copied() {
             if let Some(made) = self.catalogue.captures.manifest(&manifest)? {
                 match self.catalogue.blobs().read_verified(manifest).await {
-                    Ok(block) => self.add(made.capture, &codec::links(&block).unwrap_or_default()),
+                    Ok(block) => {
+                        let links = codec::links(&block).unwrap_or_default();
+                        self.blobs.write().add(made.capture, &links);
+                    }
                     Err(_) => _ = backlog.absent.insert(manifest),
                 }
             }
@@ -107,15 +142,30 @@ impl BlobIndex {
         }
         Ok(())
     }
-
-    fn add(&self, capture: Cid, links: &[Cid]) {
-        let mut blobs = self.blobs.write();
-        let known = blobs.entry(capture).or_default();
-        let all: BTreeSet<_> = known.iter().copied().chain(links.iter().map(prefix)).collect();
-        *known = all.into_iter().collect();
-    }
 }
 
-fn prefix(cid: &Cid) -> Prefix {
-    std::array::from_fn(|at| cid.hash()[at])
+fn prefix(cid: &Cid) -> ([u8; 2], [u8; 6]) {
+    (std::array::from_fn(|at| cid.hash()[at]), std::array::from_fn(|at| cid.hash()[2 + at]))
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::Codec;
+
+    use super::*;
+
+    #[test]
+    fn a_blob_has_each_of_its_captures_once() {
+        let cid = |number: u32| Cid::of(Codec::DagCbor, &number.to_be_bytes());
+        // Some of so many blobs share a list.
+        let blobs: Vec<Cid> = (10..2_010).map(cid).collect();
+        let mut owners = Owners::default();
+        owners.add(cid(1), &blobs[..1_000]);
+        owners.add(cid(2), &blobs[999..]);
+        owners.add(cid(1), &blobs[..1_000]);
+        assert!(blobs[..999].iter().all(|blob| owners.of(blob)[..] == [cid(1)]));
+        assert_eq!(owners.of(&blobs[999])[..], [cid(1), cid(2)]);
+        assert!(blobs[1_000..].iter().all(|blob| owners.of(blob)[..] == [cid(2)]));
+        assert!(owners.of(&cid(3)).is_empty());
+    }
 }
