@@ -71,7 +71,7 @@ pub(crate) fn queue(browsing: &Browsing, id: &Cid, viewer: Viewer) -> Result<Opt
         name: playlist.name,
         href: path(&id_text),
         parameters: format!("list={id_text}"),
-        ids: playlist.videos,
+        ids: playlist.videos.to_vec(),
         label: Some(tr("playlist-archived")),
     }))
 }

@@ -93,8 +93,8 @@ impl Browsing {
         // The index does not have the order of a playlist.
         let mut found = self.search.find(search, Page { skip: 0, limit: listed.len().max(1) }).await?;
         let mut matching: BTreeSet<VideoId> = std::mem::take(&mut found.ids).into_iter().collect();
-        let in_order = listed.into_iter().filter(|video| matching.remove(video));
-        found.ids = in_order.skip(page.skip).take(page.limit).collect();
+        let in_order = listed.iter().filter(|video| matching.remove(*video));
+        found.ids = in_order.skip(page.skip).take(page.limit).cloned().collect();
         Ok(found)
     }
 

@@ -1,11 +1,11 @@
 //! Archived playlists: the requests for playlists, mylists and series of the original sites.
 
-use std::sync::Arc;
+use std::{collections::VecDeque, sync::Arc};
 
 use horahora_ledger::{
     apply::requests::{find, videos_of},
     groups::Visibility,
-    reuse::{Freshness, Revision},
+    reuse::{Freshness, Pass, Revision},
 };
 use horahora_protocol::{Cid, VideoId, request::RequestStatus};
 use horahora_search::{Entry, sort_name};
@@ -13,7 +13,9 @@ use horahora_storage::{
     db::StoreError,
     tables::{REQUESTS, RequestRow},
 };
+use horahora_system::clock;
 use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use parking_lot::Mutex;
 use url::Url;
 
 use super::blocking;
@@ -37,6 +39,8 @@ const PATH_MARKS: [&str; 13] = [
 ];
 /// Number of requests read from the database at once.
 const PAGE: usize = 500;
+/// Number of playlists whose videos stay in memory. Each page of a playlist needs them several times.
+const MAX_KEPT: usize = 16;
 
 /// An archived playlist.
 #[derive(Debug, Clone)]
@@ -45,7 +49,7 @@ pub struct Playlist {
     pub id: Cid,
     pub name: String,
     /// The videos in the site's order, including those that are not archived or that the viewer may not see.
-    pub videos: Vec<VideoId>,
+    pub videos: Arc<[VideoId]>,
 }
 
 /// Reads and counts archived playlists. Cheap to clone.
@@ -53,19 +57,23 @@ pub struct Playlist {
 pub struct Playlists {
     visibility: VisibilityRules,
     counts: Arc<Reused<Counts>>,
+    /// The playlists that were read last.
+    kept: Arc<Mutex<VecDeque<(Pass, Playlist)>>>,
 }
 
 type Counts = Vec<(Cid, Entry)>;
 
 impl Playlists {
     pub(super) fn new(visibility: &VisibilityRules) -> Self {
-        Self { visibility: visibility.clone(), counts: Arc::default() }
+        Self { visibility: visibility.clone(), counts: Arc::default(), kept: Arc::default() }
     }
 
     /// A playlist, unless it is unknown or the viewer may not see its request.
     pub fn get(&self, viewer: Viewer, id: &Cid) -> Result<Option<Playlist>, StoreError> {
         match find(&self.visibility.catalogue.store, id)? {
-            Some((_, row)) if is_playlist(&row) && self.shows(viewer, &row.id)? => self.read(&row).map(Some),
+            Some((_, row)) if is_playlist(&row) && self.shows(viewer, &row.id)? => {
+                self.reuse_or_read(&row).map(Some)
+            }
             _ => Ok(None),
         }
     }
@@ -87,6 +95,23 @@ impl Playlists {
 
     fn shows(&self, viewer: Viewer, id: &Cid) -> Result<bool, StoreError> {
         self.visibility.shows_request(viewer, id)
+    }
+
+    fn reuse_or_read(&self, row: &RequestRow) -> Result<Playlist, StoreError> {
+        let revision = Revision::of(&self.visibility.catalogue);
+        let now = clock::steady();
+        let is_usable = |pass: &Pass| pass.is_current(revision, now) || pass.is_recent(now);
+        if let Some((_, kept)) =
+            self.kept.lock().iter().find(|(pass, kept)| kept.id == row.id && is_usable(pass))
+        {
+            return Ok(kept.clone());
+        }
+        let playlist = self.read(row)?;
+        let mut kept = self.kept.lock();
+        kept.retain(|(_, other)| other.id != row.id);
+        kept.truncate(MAX_KEPT - 1);
+        kept.push_front((Pass::end(revision, now, playlist.videos.len()), playlist.clone()));
+        Ok(playlist)
     }
 
     fn read(&self, row: &RequestRow) -> Result<Playlist, StoreError> {
@@ -123,8 +148,8 @@ impl Playlists {
         let catalogue = &self.visibility.catalogue;
         let (mut visible, mut bytes) = ([0_u64; Visibility::COUNT], [0_u64; Visibility::COUNT]);
         let mut cover: Option<(Visibility, VideoId)> = None;
-        for id in playlist.videos {
-            let Some(video) = catalogue.video(&id)? else { continue };
+        for id in playlist.videos.iter() {
+            let Some(video) = catalogue.video(id)? else { continue };
             let Some(manifest) = video.manifest else { continue };
             if self.visibility.held_back(&video)?.is_some() {
                 continue;
@@ -138,7 +163,7 @@ impl Playlists {
                 *total = total.saturating_add(size);
             }
             if cover.as_ref().is_none_or(|(widest, _)| audience < *widest) {
-                cover = Some((audience, id));
+                cover = Some((audience, id.clone()));
             }
         }
         let (term, name) = (playlist.id.to_string(), playlist.name);
