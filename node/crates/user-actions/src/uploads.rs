@@ -259,19 +259,25 @@ impl Uploads {
 
     /// The uploads of a user, newest first.
     pub fn of(&self, by: Option<&NodeId>) -> Result<Vec<Upload>, StoreError> {
-        Ok(self.all()?.into_iter().filter(|one| one.row.by.as_ref() == by).collect())
+        self.select(&|row| row.by.as_ref() == by)
     }
 
     /// The uploads and candidates that need a decision, oldest first.
     pub fn waiting(&self) -> Result<Vec<Upload>, StoreError> {
-        let mut all = self.all()?;
+        let mut all = self.select(&|row| matches!(row.stand, UploadStatus::Open | UploadStatus::Approved))?;
         all.retain(|one| matches!(one.state(), "waiting" | "candidate"));
         all.reverse();
         Ok(all)
     }
 
     fn all(&self) -> Result<Vec<Upload>, StoreError> {
-        let rows = self.deps.store.scan(&UPLOADS, b"", None, usize::MAX)?;
+        self.select(&|_| true)
+    }
+
+    /// Newest first. Only the files of the selected rows are measured. Rows expire, so they do not grow with the archive.
+    fn select(&self, fits: &dyn Fn(&UploadRow) -> bool) -> Result<Vec<Upload>, StoreError> {
+        let mut rows = self.deps.store.scan(&UPLOADS, b"", None, usize::MAX)?;
+        rows.retain(|(_, row)| fits(row));
         let id = |key: Vec<u8>| String::from_utf8(key).ok();
         let mut all: Vec<_> =
             rows.into_iter().filter_map(|(key, row)| Some(self.with_offset(id(key)?, row))).collect();
