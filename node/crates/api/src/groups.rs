@@ -9,10 +9,7 @@ use axum::{
 use horahora_accounts::Rank;
 use horahora_archive::audience::Confirmed;
 use horahora_http_server::https::Https;
-use horahora_ledger::{
-    groups::{Groups, View},
-    reuse::Freshness,
-};
+use horahora_ledger::groups::{Groups, View};
 use horahora_net::{FeedSync, Net, find_holders};
 use horahora_protocol::{NodeId, follow_link::FollowLink, group::Role, message::Copies};
 use horahora_user_actions::services::{
@@ -333,8 +330,7 @@ pub(crate) async fn outlook(
         let message = "This node is not a member of the group, so it has no list of the copies.";
         return Err(ApiError::new(StatusCode::FORBIDDEN, "not-a-member", message));
     }
-    let freshness = if viewer.is(Rank::Admin) { Freshness::Current } else { Freshness::Recent };
-    let outlook = memberships.outlook(&view, asked.copies, freshness).await?;
+    let outlook = memberships.outlook(&view, asked.copies, viewer.is(Rank::Admin)).await?;
     let fetched = outlook.fetched.iter().map(|part| Fetches {
         node: part.node.to_string(),
         name: names.reported(&part.node),

@@ -1,6 +1,6 @@
 //! A text that estimates the disk space and time for a number of extra copies.
 
-use horahora_ledger::{groups::View, reuse::Freshness};
+use horahora_ledger::groups::View;
 use horahora_system::disk::size;
 use horahora_user_actions::services::names::Names;
 use horahora_web::tr;
@@ -13,14 +13,14 @@ use horahora_web_services::{
 /// Assumed speed of a home connection in bytes per second, for the estimated time.
 const PACE: u64 = 10_000_000;
 
-/// The estimate for a group, one sentence per line.
+/// The estimate for an admin of a group, one sentence per line.
 pub(super) async fn outlook_words(
     memberships: &Memberships,
     names: &Names,
     view: &View,
     copies: u32,
 ) -> Result<Vec<String>, ApiError> {
-    let outlook = memberships.outlook(view, copies, Freshness::Current).await?;
+    let outlook = memberships.outlook(view, copies, true).await?;
     let mut message = vec![tr("outlook-lead").with("n", copies.saturating_add(1)).to_string()];
     for part in &outlook.fetched {
         let text = tr("outlook-fetches").with("node", names.node(&part.node));

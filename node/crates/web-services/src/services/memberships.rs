@@ -399,14 +399,10 @@ impl Memberships {
         Ok(TicketPreview { name: ticket.name, group, declined, encrypted_copies: None })
     }
 
-    /// The forecast for a number of copies. It plans all videos, so without [`Freshness::Current`] all viewers share the latest one.
+    /// The forecast for a number of copies. It plans all videos, so all viewers share a recent one, and only admins may
+    /// replace that with one for another group or number.
     #[boxed]
-    pub async fn outlook(
-        &self,
-        view: &View,
-        copies: u32,
-        freshness: Freshness,
-    ) -> Result<Arc<Outlook>, ApiError> {
+    pub async fn outlook(&self, view: &View, copies: u32, is_admin: bool) -> Result<Arc<Outlook>, ApiError> {
         // Other members announce their free space without a write to the database.
         let announced = self.catalogue.events.last_of(&["node"]);
         let revision = self.safety.revision()?.with(&announced.0.to_be_bytes());
@@ -416,8 +412,12 @@ impl Memberships {
             let outlook = Arc::new(outlook(&planner, &own_view, copies)?);
             Ok((Forecast { group: own_view.id, copies, outlook }, archive_rows(&catalogue)?))
         };
-        let latest = self.forecast.get(freshness, revision, read).await?;
-        if (latest.group, latest.copies) != (view.id, copies) {
+        let is_other = |latest: &Forecast| (latest.group, latest.copies) != (view.id, copies);
+        let mut latest = self.forecast.get(Freshness::Recent, revision, read.clone()).await?;
+        if is_admin && is_other(&latest) {
+            latest = self.forecast.get(Freshness::Current, revision, read).await?;
+        }
+        if is_other(&latest) {
             let message = "The node has just made another forecast. Try again in a few minutes.";
             return Err(ApiError::new(StatusCode::TOO_MANY_REQUESTS, "too-much", message));
         }
