@@ -7,7 +7,10 @@ use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use futures::future::join_all;
 use horahora_system::clock;
-use reqwest::{Client, Method, header::AUTHORIZATION};
+use reqwest::{
+    Client, Method,
+    header::{ACCEPT, AUTHORIZATION},
+};
 use serde::Serialize;
 use serde_json::json;
 
@@ -251,6 +254,9 @@ async fn load(node: &Node, paths: Vec<String>, authorization: Option<&str>, opti
     let (client, paths) = (Arc::new(Client::builder().no_proxy().build()?), Arc::new(paths));
     let (count, gap) =
         (options.rate * options.seconds, Duration::from_secs(1) / u32::try_from(options.rate)?);
+    // Only the requests of browsers pass the layer for forms.
+    let is_app = authorization.is_some_and(|text| text.starts_with("MediaBrowser"));
+    let accept = if is_app { "application/json" } else { "text/html" };
     // The first tick of an interval is immediate.
     let started = tokio::time::interval(gap).tick().await;
     // `due` is the planned start, as the time since `started`.
@@ -259,7 +265,7 @@ async fn load(node: &Node, paths: Vec<String>, authorization: Option<&str>, opti
             (Arc::clone(&client), node.url(&paths[usize::try_from(number).unwrap_or(0) % paths.len()]));
         async move {
             tokio::time::sleep_until(started + due).await;
-            let request = client.get(&url);
+            let request = client.get(&url).header(ACCEPT, accept);
             let request =
                 authorization.into_iter().fold(request, |request, text| request.header(AUTHORIZATION, text));
             let response = request.send().await?;
