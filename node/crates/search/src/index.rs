@@ -356,10 +356,10 @@ impl SearchIndex {
             must(Box::new(RangeQuery::new(from, to.map_or(Bound::Unbounded, Bound::Excluded))));
         }
         let keys = |keys: &[u64]| {
-            TermSetQuery::new(keys.iter().map(|key| Term::from_field_u64(self.fields.key, *key)))
+            any_term(keys.iter().map(|key| Term::from_field_u64(self.fields.key, *key)).collect())
         };
         if let Some(only) = &query.only {
-            must(Box::new(keys(only)));
+            must(keys(only));
         }
         if let Some((site, id)) = &query.creator {
             let own = exact(Term::from_field_text(self.fields.maker, &maker_term(site, id)));
@@ -399,7 +399,7 @@ impl SearchIndex {
             all.push((if is_mirrored { Occur::Must } else { Occur::MustNot }, mirrored));
         }
         if !query.except.is_empty() {
-            all.push((Occur::MustNot, Box::new(keys(&query.except))));
+            all.push((Occur::MustNot, keys(&query.except)));
         }
         let has_keyword = query.parts.iter().any(|part| part.is_keyword() && !part.is_separator());
         for part in query.parts.iter().filter(|part| !(has_keyword && part.is_separator())) {
@@ -498,6 +498,16 @@ fn new_writer(index: &Index) -> Result<IndexWriter, TantivyError> {
     // Each further thread would keep the memory of its last merge.
     let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1);
     index.writer_with_options(options.memory_budget_per_thread(ARENA_BYTES).build())
+}
+
+fn any_term(terms: Vec<Term>) -> Box<dyn Clause> {
+    /// Even a set of one term takes longer to build than this many terms take to look up.
+    const MAX_SINGLE_TERMS: usize = 32;
+    if terms.len() <= MAX_SINGLE_TERMS {
+        Box::new(BooleanQuery::union(terms.into_iter().map(exact).collect()))
+    } else {
+        Box::new(TermSetQuery::new(terms))
+    }
 }
 
 fn new_reader(index: &Index) -> Result<IndexReader, TantivyError> {

@@ -272,7 +272,7 @@ impl Visit {
 
     async fn stamped(&self, answer: Answer, source: &Source) -> Answer {
         let mut page =
-            if stamp::has_forms(answer.body()) { Page::parse(answer.body()) } else { Page::default() };
+            if stamp::has_forms(answer.body()) { Page::parse_forms(answer.body()) } else { Page::default() };
         for form in &mut page.forms {
             let Some(address) = form.edits().filter(|_| !self.is_get) else { continue };
             // The answer to a form can show input that is not stored, such as that of a preview.

@@ -5,6 +5,8 @@ use std::{collections::BTreeMap, ops::Range};
 use html_escape::encode_double_quoted_attribute;
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
+const FORM_END: &str = "</form>";
+
 /// A name and its value.
 pub(super) type Field = (String, String);
 
@@ -73,16 +75,22 @@ pub(super) struct Changes(BTreeMap<(usize, usize), String>);
 
 impl Page {
     pub(super) fn parse(html: &str) -> Self {
-        let mut emitter = DefaultEmitter::<usize>::new_with_span();
-        emitter.naively_switch_states(true);
         let mut reader = Reader::default();
-        for token in Tokenizer::new_with_emitter(html, emitter).flatten() {
-            match token {
-                Token::StartTag(tag) => reader.start(Tag::of(&tag)),
-                Token::EndTag(tag) => reader.end(&tag.name, tag.span.start),
-                Token::String(text) => reader.text(&text.value),
-                _ => {}
-            }
+        reader.read(html, 0..html.len());
+        reader.finish()
+    }
+
+    /// Finds the forms and their controls, but nothing around them. Parsing all of a page takes longer than rendering it.
+    pub(super) fn parse_forms(html: &str) -> Self {
+        // A control can name a form that is elsewhere.
+        if html.contains(" form=\"") {
+            return Self::parse(html);
+        }
+        let mut reader = Reader::default();
+        // Templates escape this character in texts and attributes.
+        for (start, _) in html.match_indices("<form") {
+            let end = html[start..].find(FORM_END).map_or(html.len(), |at| start + at + FORM_END.len());
+            reader.read(html, start..end);
         }
         reader.finish()
     }
@@ -143,10 +151,15 @@ impl Control {
 }
 
 impl Tag {
-    fn of(tag: &StartTag<usize>) -> Self {
+    /// `offset` is the position at which the tokenizer began.
+    fn of(tag: &StartTag<usize>, offset: usize) -> Self {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let attributes = tag.attributes.iter().map(|(name, value)| (text(&name.0), text(&value.value.0)));
-        Self { name: text(&tag.name.0), attributes: attributes.collect(), span: tag.span.start..tag.span.end }
+        Self {
+            name: text(&tag.name.0),
+            attributes: attributes.collect(),
+            span: offset + tag.span.start..offset + tag.span.end,
+        }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&str> {
@@ -200,6 +213,19 @@ struct Reader {
 }
 
 impl Reader {
+    fn read(&mut self, html: &str, part: Range<usize>) {
+        let (mut emitter, offset) = (DefaultEmitter::<usize>::new_with_span(), part.start);
+        emitter.naively_switch_states(true);
+        for token in Tokenizer::new_with_emitter(&html[part], emitter).flatten() {
+            match token {
+                Token::StartTag(tag) => self.start(Tag::of(&tag, offset)),
+                Token::EndTag(tag) => self.end(&tag.name, offset + tag.span.start),
+                Token::String(text) => self.text(&text.value),
+                _ => {}
+            }
+        }
+    }
+
     fn start(&mut self, tag: Tag) {
         self.page.has_autofocus |= tag.has("autofocus");
         if tag.get("role") == Some("alert") && self.page.alert.is_none() {
@@ -302,4 +328,21 @@ impl Reader {
 
 fn path_of(address: &str) -> &str {
     address.split(['?', '#']).next().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_forms_alone_have_the_same_controls_and_positions() {
+        let forms = r#"<p>弹幕</p><form action="/search"><input name="q"></form>
+            <form method="post" action="/a"><textarea name="t">x</textarea><button>Send</button></form>
+            <input name="free"><form method="post" id="b"><input name="n" value="1"></form>"#;
+        for html in [forms.to_owned(), format!(r#"{forms}<input name="far" form="b">"#)] {
+            let [whole, alone] = [Page::parse(&html), Page::parse_forms(&html)];
+            assert_eq!(whole.forms.len(), 2);
+            assert_eq!(format!("{:?}", alone.forms), format!("{:?}", whole.forms));
+        }
+    }
 }
