@@ -47,6 +47,20 @@ async fn a_household_video_does_not_complete_the_request_of_another_member() {
 }
 
 #[tokio::test]
+async fn the_second_member_does_not_read_archived_links_on_their_site() {
+    let fixture = fixture().await.unwrap();
+    let (founder, second) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
+    form_group(std::slice::from_ref(&founder)).await;
+    let request = request_in_group(&founder, &format!("{}/files/bbb.mp4", fixture.site())).await;
+    assert_eq!(ended(&founder, &request).await["state"], "done");
+    let hits = fixture.hits("/files/bbb.mp4");
+    let ticket = founder.cli_json(&["invite"]).await.unwrap();
+    second.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    assert_eq!(ended(&second, &request).await["counts"]["done"], 1);
+    assert!(hits > 0 && fixture.hits("/files/bbb.mp4") == hits);
+}
+
+#[tokio::test]
 async fn a_member_without_space_names_a_blocked_video_and_tries_it_once_it_has_space() {
     let fixture = fixture().await.unwrap();
     let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];

@@ -14,7 +14,7 @@ use horahora_protocol::{
     request::{Options, RequestStatus},
 };
 use horahora_sources::{
-    Item, Kind, ListRange, Lister, Login, is_arranged, link_of, of_link, sites::all_ids,
+    Item, Kind, ListRange, Lister, Login, is_arranged, link_of, of_link, sites::all_ids, video_id,
     web_archives::original_of,
 };
 use horahora_storage::{
@@ -117,6 +117,8 @@ impl ListingJob {
             self.publish_last(&group, ListingParts::new(request, n)).await
         } else if let Some(video) = self.original_in_link(&row) {
             self.list_deleted(&key, &row, n, video).await
+        } else if let Some(video) = self.archived_before_joining(&row, n)? {
+            self.list_single(&key, &row, n, video).await
         } else if let Some(video) = self.named_in_link(&row).await? {
             self.list_single(&key, &row, n, video).await
         } else {
@@ -127,6 +129,22 @@ impl ListingJob {
             }
         };
         listed.map_err(|failure| if row.is_list() { failure.of_list() } else { failure })
+    }
+
+    /// Returns the video of an earlier member's request, if the group has it under exactly this link. A node that is alone
+    /// publishes no listings, so the second member would otherwise read each of its links on the site again.
+    fn archived_before_joining(&self, row: &RequestRow, n: u32) -> Result<Option<Item>, Failure> {
+        let catalogue = &self.deps.catalogue;
+        let is_replay = n == 0
+            && row.is_inherited
+            && !row.is_list()
+            && row.repeated_at.is_none()
+            && row.by.is_some_and(|by| by != self.deps.me());
+        let Some((group, id)) = row.group.filter(|_| is_replay).zip(only_video_of(&row.url)) else {
+            return Ok(None);
+        };
+        let Some(video) = catalogue.video(&id)? else { return Ok(None) };
+        Ok(catalogue.captures.has_media_in(&video, &group)?.then(|| without_details(id, row.url.clone())))
     }
 
     /// Returns the video of a YouTube link if nothing depends on its details before the download. Reading them twice would
@@ -437,6 +455,14 @@ fn most_videos(options: &Options) -> usize {
     options.newest.map_or(limits::LISTING_ITEMS, |newest| limits::LISTING_ITEMS.min(newest as usize))
 }
 
+/// The ID that a video with exactly this link would have. A link of Bilibili can also stand for several parts.
+fn only_video_of(url: &str) -> Option<VideoId> {
+    match of_link(url) {
+        Some(id) => (id.site() != "bilibili" && link_of(&id).as_deref() == Some(url)).then_some(id),
+        None => video_id("generic", "", url).ok(),
+    }
+}
+
 fn without_details(id: VideoId, url: String) -> Item {
     Item {
         url,
@@ -448,5 +474,19 @@ fn without_details(id: VideoId, url: String) -> Item {
         creator: None,
         tags: Vec::new(),
         is_restricted: false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_usual_link_of_one_video_names_it() {
+        let site = |url: &str| only_video_of(url).map(|id| id.site().to_owned());
+        assert_eq!(site("https://www.nicovideo.jp/watch/sm9").as_deref(), Some("niconico"));
+        assert_eq!(site("https://example.org/clip.mp4").as_deref(), Some("generic"));
+        assert_eq!(site("https://www.youtube.com/watch?v=jNQXAC9IVRw&list=PL1"), None);
+        assert_eq!(site("https://www.bilibili.com/video/BV1xx411c7mD"), None);
     }
 }
