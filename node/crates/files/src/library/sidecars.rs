@@ -24,7 +24,7 @@ use super::{
     read_chunks,
 };
 
-/// Maximum size of the files of several days that are merged in memory. Older ones are left out.
+/// Maximum size of a file in memory, and of the files of several days that are merged there. Older ones are left out.
 const MERGED_BYTES: u64 = 16 << 20;
 /// A manifest of another node can name one blob for any number of tracks.
 const MAX_FILES: usize = 256;
@@ -59,7 +59,7 @@ pub(super) async fn write(
             own.sidecars.extend(before.iter().find(|(suffix, _)| *suffix == ending).cloned());
             continue;
         }
-        write_one(blobs, manifest, mark, content, &new).await?;
+        let (bytes, is_same) = write_one(blobs, manifest, mark, content, (&new, &path)).await?;
         let is_known = before.iter().any(|(suffix, _)| *suffix == ending);
         let is_free =
             path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
@@ -67,9 +67,8 @@ pub(super) async fn write(
         let is_ambiguous = ending.contains(']')
             || is_media(&format!("a{ending}"))
             || own.files.iter().any(|(suffix, _)| suffix.eq_ignore_ascii_case(&ending));
-        let is_same = are_equal(&new, &path).await;
         if !is_ambiguous && (is_known || is_free || is_same) {
-            own.sidecars.push((ending.clone(), new.metadata().map_err(Failure::local)?.len()));
+            own.sidecars.push((ending.clone(), bytes));
             changed.extend((!is_same).then_some((new, ending)));
         }
     }
@@ -86,13 +85,14 @@ fn sources<'a>(content: &Content<'a>) -> Vec<&'a File> {
     }
 }
 
+/// Writes `new`, unless the `present` file has the same content. Returns the size, and whether it has.
 async fn write_one(
     blobs: &Blobs,
     manifest: &Manifest,
     mark: Option<Mark>,
     content: Content<'_>,
-    path: &Path,
-) -> Result<(), Failure> {
+    (new, present): (&Path, &Path),
+) -> Result<(u64, bool), Failure> {
     let files = sources(&content);
     let made = match content {
         Content::Text(text) => Some(text.into_bytes()),
@@ -107,10 +107,25 @@ async fn write_one(
         }
         Content::File(_) | Content::Media(_) => None,
     };
-    match (made, files.first()) {
-        (None, Some(newest)) => restore_file(blobs, newest, path).await,
-        (made, _) => fs::write(path, made.unwrap_or_default()).map_err(Failure::local),
-    }
+    let bytes = match (made, files.first()) {
+        (None, Some(newest)) if newest.bytes > MERGED_BYTES => {
+            restore_file(blobs, newest, new).await?;
+            return Ok((new.metadata().map_err(Failure::local)?.len(), are_equal(new, present).await));
+        }
+        (None, Some(newest)) => read_chunks(blobs, &newest.chunks).await?,
+        (made, _) => made.unwrap_or_default(),
+    };
+    // Each job of a video ends with this comparison, and rarely changes a file.
+    let (new, present, size) = (new.to_owned(), present.to_owned(), bytes.len() as u64);
+    blocking(move || {
+        let is_same = present.metadata().is_ok_and(|found| found.is_file() && found.len() == size)
+            && fs::read(&present).is_ok_and(|found| found == bytes);
+        if !is_same {
+            fs::write(new, bytes)?;
+        }
+        Ok((size, is_same))
+    })
+    .await
 }
 
 async fn read_newest(blobs: &Blobs, files: &[&File]) -> Result<Vec<Vec<u8>>, Failure> {
