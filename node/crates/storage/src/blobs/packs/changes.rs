@@ -60,7 +60,10 @@ impl PackChanges {
         let changes = self.clone();
         blocking(move || {
             changes.place(&header, &file, &files)?;
-            changes.blobs.neighbours().read_users()?;
+            // This lists a thousand folders, and a copy has no loose blobs that a neighbour could need.
+            if added.iter().any(|cid| changes.blobs.found(cid).is_ok()) {
+                changes.blobs.neighbours().read_users()?;
+            }
             added.iter().try_for_each(|cid| changes.remove_loose(cid))
         })
         .await
