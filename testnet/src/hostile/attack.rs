@@ -7,7 +7,9 @@ use horahora_protocol::{
     feed::{FeedId, Head},
     group::GroupId,
     growing::CaptureProgress,
-    limits, message,
+    limits,
+    maps::{MAPS, MapsRequest},
+    message,
     message::{Gossip, Message, Request},
 };
 use libp2p::Stream;
@@ -71,6 +73,20 @@ impl Hostile {
             Ok(response)
         };
         within("the question is answered", talking).await?
+    }
+
+    /// Whether a node sends anything in response to a request for the maps of a video.
+    ///
+    /// # Errors
+    /// When no stream can be opened, or the node neither responds nor ends the stream.
+    pub async fn gets_maps(&self, node: &NodeId, manifest: Cid) -> Result<bool> {
+        let mut stream = self.open(node, MAPS).await?;
+        stream.write_all(&wire::frame(&MapsRequest { manifest }.encode())).await?;
+        stream.flush().await?;
+        let mut response = Vec::new();
+        // A refusal resets the stream.
+        let _ = within("the request for maps ends", stream.read_to_end(&mut response)).await?;
+        Ok(!response.is_empty())
     }
 
     /// Sends an invalid question. The node may answer or disconnect.

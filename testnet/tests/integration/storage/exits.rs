@@ -8,9 +8,11 @@ use std::{
 };
 
 use fastrand::Rng;
+use horahora_protocol::NodeId;
 use horahora_testnet::{
     cluster::{Node, PRODUCT_DEFAULTS, fixture},
     fixture::Fixture,
+    hostile::{Conduct, Hostile},
     stored::until_idle,
 };
 use reqwest::{Method, StatusCode};
@@ -123,6 +125,10 @@ async fn narrow_folder(node: &Node, clips: &mut BTreeMap<String, Clip>, title: &
     }
 }
 
+async fn gets_maps(outsider: &Hostile, node: &NodeId, video: &Value) -> bool {
+    outsider.gets_maps(node, video["manifest"].as_str().unwrap().parse().unwrap()).await.unwrap()
+}
+
 #[tokio::test]
 async fn nobody_gets_more_than_a_step_has_named() {
     let seed = std::env::var("HORAHORA_TEST_SEED").map_or(1, |seed| seed.parse().unwrap());
@@ -153,6 +159,8 @@ async fn nobody_gets_more_than_a_step_has_named() {
     let shared = id_of(&node, "shared-film").await;
     give_nickname(&node, &family, &shared).await;
     assert!(gets_nickname(&users[0].0, &family, &shared).await);
+    let outsider = Hostile::start("outsider", Conduct::default()).unwrap();
+    let holder = outsider.connect(&node.address().await.unwrap()).await.unwrap();
 
     for step in 0..STEPS + NARROWER.len() {
         until_idle(&node).await.unwrap();
@@ -201,12 +209,17 @@ async fn nobody_gets_more_than_a_step_has_named() {
                     "seed {seed}, step {step}: {needed:?} gets {clip:?}"
                 );
             }
+            let is_closed = !gets_maps(&outsider, &holder, &video).await;
+            assert!(is_closed || clip.elsewhere == Audience::Everybody, "seed {seed}, step {step}: {clip:?}");
         }
         for (user, needed) in &users {
             let may_know = *needed < Audience::Everybody && clips["shared-film"].here >= *needed;
             assert!(may_know || !gets_nickname(user, &family, &shared).await, "seed {seed}, step {step}");
         }
     }
+    output(&node, &["audience", &shared, "--public"]).await;
+    let is_open = async || Ok(gets_maps(&outsider, &holder, &stored(&node).await["shared-film"]).await);
+    node.until("the outsider gets the maps of a public video", is_open).await.unwrap();
 }
 
 #[tokio::test]
