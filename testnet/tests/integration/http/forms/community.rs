@@ -15,7 +15,7 @@ use crate::{
     support::{
         client::Browser,
         groups::{GROUP, form_group},
-        imports::{import_folder, write_audio_folder},
+        imports::write_audio_folder,
     },
 };
 
@@ -44,7 +44,8 @@ pub(super) async fn add_videos(founder: &Node, viewer: &Browser<'_>, dir: &Path)
     }
     write_audio_folder(&stored, &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle March", &[])])
         .await;
-    import_folder(founder, &stored, Some(GROUP)).await;
+    let import = founder.cli(&["import", stored.to_str().unwrap(), "--group", GROUP]).await.unwrap();
+    assert!(String::from_utf8_lossy(&import.stderr).contains("1 left out"), "{import:?}");
     founder.cli_json(&["import", lost.to_str().unwrap(), "--group", GROUP, "--add-missing"]).await.unwrap();
     let group = group_page(founder, GROUP).await;
     let is_missing = async || {
