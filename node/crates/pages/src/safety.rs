@@ -145,6 +145,9 @@ pub(super) fn home_line(
     let line = sentence(copies, summary, worst);
     Some(match worst {
         SafetyState::Safe if summary.pending.total() > 0 => (pending_state(), share.into()),
+        SafetyState::Safe if summary.is_disproved() => {
+            (StateView::new("busy", "clock", tr("overview-in-progress")), tr("downloads-counting").into())
+        }
         SafetyState::Safe if copies.needs_backup_file().ok()? => {
             (StateView::of("needs-operator"), tr("health-backup-unreachable").into())
         }

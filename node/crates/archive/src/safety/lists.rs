@@ -108,6 +108,11 @@ impl Lists {
         }
     }
 
+    /// Whether a counted video has stopped being safe since the pass, or has arrived without enough copies.
+    pub(super) fn has_later_risk(&self) -> bool {
+        self.later.lock().keys().any(|list| matches!(list, List::State(state) if *state != SafetyState::Safe))
+    }
+
     fn places(&self, list: &List) -> &[Range<u32>] {
         self.lists.get(list).map(Vec::as_slice).unwrap_or_default()
     }
@@ -132,7 +137,10 @@ mod tests {
             lists.add(&id(name), Timestamp(added), [list].into());
         }
         lists.sort();
+        lists.add_later(&id("b"), Timestamp(4), [List::Leftovers].into());
+        assert!(!lists.has_later_risk());
         lists.add_later(&id("d"), Timestamp(3), [lost].into());
+        assert!(lists.has_later_risk());
         lists.add_later(&id("c"), Timestamp(2), [lost, deleted].into());
 
         let ids = |page: &[(Vec<u8>, VideoId)]| page.iter().map(|(_, id)| id.clone()).collect::<Vec<_>>();

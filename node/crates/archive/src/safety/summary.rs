@@ -130,6 +130,12 @@ impl Summary {
         self.pass.is_some_and(|pass| pass.is_current(revision, clock::steady()))
     }
 
+    /// Whether it calls all videos safe, although one has been found at risk since the count.
+    #[must_use]
+    pub fn is_disproved(&self) -> bool {
+        self.count(SafetyState::Safe) == self.total() && self.lists.has_later_risk()
+    }
+
     /// Number of the videos in an imported folder that were deleted from the archive.
     #[must_use]
     pub fn deleted_in(&self, folder: &FolderStatus) -> usize {
@@ -276,13 +282,14 @@ fn reusable(safety: &Safety, freshness: Freshness) -> Result<Option<Arc<Summary>
     let Some(known) = safety.latest.lock().clone() else { return Ok(None) };
     let may_be_old = match freshness {
         Freshness::Current => false,
-        // An old result must not call the archive safe after an import has begun.
+        // An old result must not call the archive safe after an import has begun, or after a copy has gone.
+        Freshness::Recent if known.is_disproved() => false,
         Freshness::Recent => {
             known.is_recent() && (known.pending.total() > 0 || !has_open_import(&safety.catalogue)?)
         }
         Freshness::Latest => known.pass.is_some_and(|pass| pass.is_costly()),
     };
-    if may_be_old && !known.is_recent() {
+    if may_be_old && (!known.is_recent() || known.is_disproved()) {
         safety.outdated.notify_one();
     }
     Ok((may_be_old || known.is_current(safety.revision()?)).then_some(known))
