@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn a_blob_has_each_of_its_captures_once() {
         let cid = |number: u32| Cid::of(Codec::DagCbor, &number.to_be_bytes());
-        // Some of so many blobs share a list.
+        // Among 2,000 blobs, some share a list.
         let blobs: Vec<Cid> = (10..2_010).map(cid).collect();
         let mut owners = Owners::default();
         owners.add(cid(1), &blobs[..1_000]);
