@@ -80,11 +80,11 @@ impl Upload {
         self.offset >= self.row.bytes
     }
 
-    /// Time at which the upload is deleted if nothing happens. None after a decision on it, and for a complete candidate.
+    /// Time at which the upload is deleted if nothing happens. None after a decision on it, and for a complete file, which may be
+    /// the only copy: its sender has seen it arrive.
     #[must_use]
     pub fn expires(&self) -> Option<Timestamp> {
-        (self.row.stand == UploadStatus::Open && self.state() != "candidate")
-            .then(|| self.row.at.plus_ms(ABANDONED_MS))
+        (self.row.stand == UploadStatus::Open && !self.is_whole()).then(|| self.row.at.plus_ms(ABANDONED_MS))
     }
 
     /// The state as used in the API.
@@ -441,5 +441,35 @@ impl Uploads {
     /// The folder of an upload. The ID must be one that exists: 32 hexadecimal digits, so it cannot lead to another folder.
     fn folder(&self, id: &str) -> PathBuf {
         self.deps.dir.join(id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_storage::tables::UploadMetadata;
+
+    use super::*;
+
+    #[test]
+    fn only_an_upload_that_lacks_data_expires() {
+        for (offset, words, stand, state, expires) in [
+            (1, None, UploadStatus::Open, "coming", Some(Timestamp(ABANDONED_MS))),
+            (2, None, UploadStatus::Open, "untitled", None),
+            (2, Some(UploadMetadata::default()), UploadStatus::Open, "waiting", None),
+            (2, Some(UploadMetadata::default()), UploadStatus::Approved, "reading", None),
+        ] {
+            let row = UploadRow {
+                by: None,
+                by_name: String::new(),
+                name: String::new(),
+                bytes: 2,
+                at: Timestamp(0),
+                words,
+                stand,
+                candidate: None,
+            };
+            let upload = Upload { id: String::new(), row, offset, waiting: offset };
+            assert_eq!((upload.state(), upload.expires()), (state, expires));
+        }
     }
 }

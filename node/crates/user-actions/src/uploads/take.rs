@@ -20,7 +20,7 @@ use super::{
     subtitles,
 };
 
-/// Unfinished uploads are deleted after this time.
+/// Uploads that lack data, have failed or were rejected are deleted after this time.
 pub(super) const ABANDONED_MS: u64 = 7 * DAY_MS;
 /// Time for which the result of an upload stays visible, and its user can change the details.
 const RESULT_VISIBLE_MS: u64 = 30 * DAY_MS;
@@ -112,7 +112,7 @@ impl Uploads {
         let now = clock::now();
 
         for upload in self.all()? {
-            let is_candidate = upload.state() == "candidate";
+            let has_expired = upload.expires().is_some_and(|end| end.0 < now.0);
             let Upload { id, row, .. } = upload;
             let age = now.0.saturating_sub(row.at.0);
             let sender_left = match &row.by {
@@ -120,8 +120,7 @@ impl Uploads {
                 None => false,
             };
             let over = match &row.stand {
-                // The file may be the last copy of its video, so it does not expire.
-                UploadStatus::Open if is_candidate => sender_left,
+                UploadStatus::Open | UploadStatus::Approved => sender_left || has_expired,
                 UploadStatus::Taken(_) if row.candidate.is_some() => {
                     Candidates(self).update(&id)?;
                     sender_left && !self.is_needed(&row)?
@@ -134,7 +133,7 @@ impl Uploads {
                     age > if there { RESULT_VISIBLE_MS } else { ABANDONED_MS }
                 }
                 UploadStatus::Taken(_) => false,
-                _ => sender_left || age > ABANDONED_MS,
+                UploadStatus::Refused(_) | UploadStatus::Failed(_) => sender_left || age > ABANDONED_MS,
             };
             let lock = if over { self.holds.take(&id) } else { None };
             if lock.is_some() {
