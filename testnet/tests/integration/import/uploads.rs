@@ -11,7 +11,7 @@ use crate::support::{
     client::Browser,
     home_nodes::Clip,
     html::ReadHtml,
-    uploads::{UPLOADS, begin_upload, send_raw},
+    uploads::{UPLOADS, begin_upload, send_raw, upload},
 };
 
 const SUBTITLES: &str = "1\n00:00:00,000 --> 00:00:01,000\nHello\n";
@@ -300,6 +300,10 @@ async fn upload_form_works_without_javascript() {
     until_state(&node, &bob, &path, "taken").await;
     let renamed = bob.send(Method::POST, &path, &json!({ "title": "mine" })).await;
     assert_eq!(code_of(renamed).await, (409, "upload-settled".to_owned()));
+    let path = upload(&bob, "mine", "public", &audio).await;
+    let failed = until_state(&node, &bob, &path, "failed").await;
+    assert!(failed["reason"].as_str().unwrap().contains("for another audience"), "{failed}");
+    assert_eq!(node.get_as_admin(&format!("/api/v1/videos/{video}")).await.unwrap()["visibility"], "private");
     let own = format!("{UPLOADS}/{}", taken["id"].as_str().unwrap());
     assert_eq!(ada.send(Method::POST, &own, &json!({ "title": "a song" })).await.status(), StatusCode::OK);
     assert_eq!(node.get_as_admin(&format!("/api/v1/videos/{video}")).await.unwrap()["title"], "a song");

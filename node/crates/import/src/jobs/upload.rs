@@ -84,7 +84,21 @@ impl UploadImporter {
             }
             None => (known::hashed(&file).await?, details.title.clone()),
         };
-        if !self.may_add_to(&id, placement.group, uploader)? {
+        let may_add = self.may_add_to(&id, placement.group, uploader)?;
+        let is_named = details.group.is_some() && !details.has_default_audience;
+        // Naming an audience would change that of another person's capture, with its title, description and subtitles.
+        let choice = FileChoice {
+            audience: placement.for_files(audience, details.only_me),
+            is_named: is_named && may_add,
+        };
+        let new_file = NewFile { video: &id, url: "", choice, is_single: true, has_new_content: false };
+        if !may_add {
+            if is_named && !choice.audience.is_private() && !audience.admissions().would_share(new_file)? {
+                return Err(Failure::new(
+                    Code::Duplicate,
+                    "Somebody else has already added this video for another audience. Only that person or an admin can share it.",
+                ));
+            }
             if !files.text_tracks.is_empty() {
                 return Err(Failure::new(
                     Code::Duplicate,
@@ -100,10 +114,6 @@ impl UploadImporter {
             ));
         }
         let mut found = FoundVideo { id: None, title, url: None, files, metadata: None, mark: None };
-        let choice = FileChoice {
-            audience: placement.for_files(audience, details.only_me),
-            is_named: details.group.is_some() && !details.has_default_audience,
-        };
         let narrows =
             uploader.is_admin && choice.is_named && choice.audience.is_private() && self.is_own(&id)?;
         if placement.group == audience.local() {
@@ -115,8 +125,7 @@ impl UploadImporter {
         let has_own_copy = self.has_own_copy(&id).await?;
         let (is_new_here, chosen) = {
             let mut tx = Transaction::begin(&self.deps.store);
-            let file = NewFile { video: &id, url: "", choice, is_single: true, has_new_content: false };
-            let Admission { group, chosen } = audience.admissions().admit(file, &mut tx)?;
+            let Admission { group, chosen } = audience.admissions().admit(new_file, &mut tx)?;
             // The id is a hash of the content, so the files are equal.
             let is_archived = match self.deps.catalogue.video(&id)? {
                 Some(row) if !self.known_files.stored_captures(&row)?.is_empty() => {
@@ -171,7 +180,7 @@ impl UploadImporter {
         Ok(false)
     }
 
-    /// Whether the subtitles and details of an upload may reach its video.
+    /// Whether the subtitles, details and audience of an upload may reach its video.
     fn may_add_to(&self, id: &VideoId, group: GroupId, uploader: Uploader) -> Result<bool, Failure> {
         let Some(video) = self.deps.catalogue.video(id)? else { return Ok(true) };
         if uploader.may_edit(video.creator_id.as_deref()) {
