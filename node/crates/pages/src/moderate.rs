@@ -27,7 +27,8 @@ use horahora_user_actions::{
     uploads::Uploads,
 };
 use horahora_web::{
-    Action, Approvals, Choice, DownloadFilter, NextStep, StandingRow, StillShownPage, WaitingRow, tr,
+    Action, Approvals, Choice, DownloadFilter, NextStep, StandingRow, StillShownPage, UploadRow, WaitingRow,
+    tr,
 };
 use horahora_web_services::{
     Service,
@@ -263,7 +264,10 @@ pub(super) fn approvals(
     Ok(Approvals {
         uploads: uploads
             .iter()
-            .map(|upload| upload_row(&services.uploads, &services.videos, viewer, upload))
+            .map(|upload| UploadRow {
+                audience: services.user_uploads.planned_audience(upload).map(String::from),
+                ..upload_row(&services.uploads, &services.videos, viewer, upload)
+            })
             .collect(),
         links: services.link_suggestions.waiting()?.into_iter().map(suggested_links::view).collect(),
         other_queues: queues.iter().map(queue_link).collect(),

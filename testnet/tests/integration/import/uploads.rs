@@ -174,6 +174,7 @@ async fn uploads_of_viewers_wait_for_a_moderator() {
     assert_eq!(part.bytes().await.unwrap(), &two[4..8]);
     let page = moderator.get("/downloads?filter=approval").await.html().await;
     assert!(page.contains("a song") && page.contains("approval <span class=\"badge\">2</span>"), "{page}");
+    assert!(page.contains("<p>Visible to: "), "an approval also grants the audience: {page}");
 
     let id = |path: &str| path.rsplit('/').next().unwrap().to_owned();
     let form = [("do", "refuse"), ("upload", &id(&refused)), ("reason", "")];
