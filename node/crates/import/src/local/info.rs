@@ -36,11 +36,19 @@ pub(crate) fn clean(info: &Path) -> Result<Value, String> {
     let bytes =
         read_text::read_bytes(info, INFO_BYTES).map_err(|error| format!("it cannot be read: {error}"))?;
     // Damaged fields were reported when the folder was scanned.
-    let (fields, _) = damaged_json::object(&bytes).map_err(|error| format!("it cannot be read: {error}"))?;
+    let (mut fields, _) =
+        damaged_json::object(&bytes).map_err(|error| format!("it cannot be read: {error}"))?;
+    fields.retain(|name, _| !is_about_list(name));
     let mut json = Value::Object(fields);
     remove_secrets(&mut json, true);
     formats::keep_listed_fields(&mut json);
     Ok(json)
+}
+
+/// Whether a field describes the list through which the video was downloaded. That list can be private, and its owner is often
+/// the person who imports the file. The index stays, because it also numbers the parts of a video.
+fn is_about_list(field: &str) -> bool {
+    field == "original_url" || (field.starts_with("playlist") && field != "playlist_index")
 }
 
 /// Adds fields that a damaged info.json lacks and that are known from other files.
@@ -166,6 +174,18 @@ mod tests {
         let kept = r#"{"formats":[{"ext":"mp4"}],"id":"a","thumbnails":[{"url":"u"}],"webpage_url":"w"}"#;
         assert_eq!(fs::read_to_string(copy).unwrap(), kept);
         assert_eq!(fs::read_to_string(info).unwrap(), json, "the folder is not changed");
+    }
+
+    #[test]
+    fn the_list_of_a_download_is_not_archived() {
+        let dir = tempfile::tempdir().unwrap();
+        let info = dir.path().join("a.info.json");
+        let json = json!({
+            "id": "a", "playlist": "Diary", "playlist_id": "PL1", "playlist_uploader": "Ada", "playlist_index": 2,
+            "original_url": "https://a.example/a?list=PL1",
+        });
+        fs::write(&info, json.to_string()).unwrap();
+        assert_eq!(clean(&info).unwrap(), json!({ "id": "a", "playlist_index": 2 }));
     }
 
     #[test]
