@@ -3492,6 +3492,7 @@ reason-node-not-in-group = that node is not in the group
 reason-invite-admin = only an admin can change who may invite
 reason-rules-admin = only an admin can change the rules of the group; a lost admin node can be restored with its recovery phrase
 reason-upload-known = This file is already in the archive, and others can see it. An admin can change that on the video's page.
+reason-upload-audience-denied = Somebody else has already added this video for another audience. Only that person or an admin can share it.
 reason-upload-subtitles-denied = Somebody else has already added this video. Only that person or an admin can add subtitles to it.
 reason-upload-subtitles-private = This video is already shared, so its subtitles cannot have a narrower audience. Upload them for its audience.
 reason-categories = a group can have at most { $n } categories with { $words } keywords each

@@ -3234,6 +3234,7 @@ reason-node-not-in-group = そのノードはグループに参加していま�
 reason-invite-admin = 招待できる人を変更できるのは管理者だけです
 reason-rules-admin = グループのルールを変更できるのは管理者だけです。失った管理者のノードはリカバリーフレーズで復元できます
 reason-upload-known = このファイルはすでにアーカイブにあり、ほかの人も視聴できます。管理者が動画のページで変更できます。
+reason-upload-audience-denied = この動画はほかの人が別の公開範囲ですでに追加しています。共有できるのは、その人か管理者だけです。
 reason-upload-subtitles-denied = この動画はほかの人がすでに追加しています。字幕を追加できるのは、その人か管理者だけです。
 reason-upload-subtitles-private = この動画はすでに共有されているため、公開範囲の狭い字幕は追加できません。動画と同じ公開範囲でアップロードしてください。
 reason-categories = カテゴリーは { $n } 個まで、キーワードはそれぞれ { $words } 個までです

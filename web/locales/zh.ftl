@@ -3234,6 +3234,7 @@ reason-node-not-in-group = 该节点不在群组中
 reason-invite-admin = 只有管理员才能更改谁可以邀请
 reason-rules-admin = 只有管理员才能更改群组规则；丢失的管理员节点可以用助记词恢复
 reason-upload-known = 此文件已在存档中，其他人也能看到。管理员可以在视频页面上更改。
+reason-upload-audience-denied = 其他人已按另一可见范围添加此视频。只有添加者或管理员可以共享它。
 reason-upload-subtitles-denied = 其他人已添加此视频。只有添加者或管理员可以为它添加字幕。
 reason-upload-subtitles-private = 此视频已共享，无法添加可见范围更小的字幕。请按视频的可见范围上传。
 reason-categories = 群组最多有 { $n } 个分类，每个最多 { $words } 个关键词
