@@ -58,6 +58,8 @@ async fn link_shows_and_follows_one_group() {
 
     reader.cli_json(&["group", "follow", link]).await.unwrap();
     until_listed(&reader, "sm1").await;
+    // One member's takedown must not leave a gap in the group's entries.
+    until_listed(&reader, "sm2").await;
     assert_eq!(group_count(&reader).await, 2, "the members' own groups are not followed");
 
     reader.stop().await.unwrap();

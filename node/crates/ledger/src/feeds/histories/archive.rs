@@ -42,15 +42,9 @@ impl Archive {
         world.refresh(node).await;
         let (catalogue, group) = (&world.node(node).catalogue, &world.group);
         let (mut archive, withheld) = (Self::default(), withheld_subjects(world, writers));
-        // A node withholds its own captures from its followers if it has taken their video down just for itself.
-        let source = world.node(OLD_MEMBER).catalogue.measures();
-        let is_offered = |video: &VideoId| {
-            reader == Reader::Member || !source.is_taken_down_locally(video, group).unwrap()
-        };
-        let is_open =
-            |video: &VideoId| is_offered(video) && !withheld.contains(&Subject::Video(video.clone()));
+        let is_open = |video: &VideoId| !withheld.contains(&Subject::Video(video.clone()));
         for (key, row) in catalogue.store.readable(&CAPTURES).unwrap() {
-            if row.groups.contains(group) && is_offered(&row.video) {
+            if row.groups.contains(group) {
                 archive.add(format!("capture {:?} of {}", &key[32..], row.video), row.revisions.last());
             }
         }
