@@ -1,5 +1,7 @@
 //! Applies feed entries to the catalogue. `counting` decides with which role, and undoes them when they no longer count.
 
+use std::collections::BTreeSet;
+
 use horahora_protocol::{
     Cid, Timestamp, Verified, VideoId,
     entry::{Body, Capture, Entry},
@@ -376,11 +378,24 @@ impl Catalogue {
         Ok(())
     }
 
-    /// Removes the captures of a group, except those that are partly stored here or also belong to another group.
-    pub fn forget(&self, group: &GroupId) -> Result<(), StoreError> {
+    /// Removes the captures of a group, except those that have media on this node or also belong to another group.
+    pub async fn forget(&self, group: &GroupId) -> Result<(), StoreError> {
+        let captures = self.store.scan(&CAPTURES, b"", None, usize::MAX)?;
+        let mut with_media = BTreeSet::new();
+        for (key, row) in captures {
+            if let Some(last) = row.revisions.last().copied()
+                && row.groups.contains(group)
+                && self.holdings.has_media(last).await?
+            {
+                with_media.insert(key);
+            }
+        }
+        self.forget_except(group, &with_media)
+    }
+
+    fn forget_except(&self, group: &GroupId, with_media: &BTreeSet<Vec<u8>>) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         for (key, mut row) in self.store.scan(&CAPTURES, b"", None, usize::MAX)? {
-            let stored = row.revisions.last().map(|last| self.holdings.get(last)).transpose()?;
             if !row.groups.contains(group) || row.by.is_none() {
                 continue;
             }
@@ -391,7 +406,7 @@ impl Catalogue {
                 row.groups.retain(|known| known != group);
                 tx.put(&CAPTURES, &key, &row);
                 self.update_shown(&row.video, &mut tx)?;
-            } else if stored.is_none_or(|stored| stored.blobs == 0) {
+            } else if !with_media.contains(&key) {
                 self.drop_capture(&key, &row, &row.revisions, &mut tx)?;
             }
         }

@@ -71,7 +71,15 @@ async fn link_shows_and_follows_one_group() {
     until_listed(&reader, "sm3").await;
     assert_eq!(group_count(&reader).await, 2);
 
+    let later = "/api/v1/videos/niconico%3Asm3";
+    let has_details = async || {
+        let manifest = reader.get_as_admin(later).await?["manifest"].take();
+        let path = format!("/media/{}/info.json", manifest.as_str().unwrap_or_default());
+        Ok(reader.get_as_admin(&path).await?.is_object())
+    };
+    reader.until("the details of the video are fetched", has_details).await.unwrap();
     reader.cli_json(&["group", "forget", GROUP]).await.unwrap();
+    assert!(reader.get_as_admin(later).await.is_err(), "a video that nobody watched goes with its group");
     reader.restart().await.unwrap();
     assert_eq!(group_count(&reader).await, 1);
 }

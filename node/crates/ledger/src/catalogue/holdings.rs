@@ -25,7 +25,7 @@ mod measure;
 
 use declined::Declined;
 pub use footprint::Footprint;
-use measure::measure;
+use measure::{measure, media_of};
 
 /// A capture or a manifest, with its groups.
 type InGroups = (Vec<GroupId>, Cid);
@@ -332,6 +332,22 @@ impl Holdings {
     pub async fn read_if_complete(&self, manifest: Cid) -> Option<Manifest> {
         let decoded = Manifest::decode(&self.blobs.read_verified(manifest).await.ok()?).ok()?;
         decoded.blobs().iter().all(|blob| self.blobs.has(&blob.cid)).then_some(decoded)
+    }
+
+    /// Whether this node stores more of a manifest than its thumbnails and texts, which any list of videos fetches. True if the
+    /// manifest of stored blobs is unreadable.
+    #[boxed]
+    pub async fn has_media(&self, manifest: Cid) -> Result<bool, StoreError> {
+        let stored = self.get(&manifest)?;
+        if stored.blobs == 0 {
+            return Ok(false);
+        }
+        if stored.is_whole() || stored.pack.is_some() {
+            return Ok(true);
+        }
+        let block = self.blobs.read_verified(manifest).await.ok();
+        let decoded = block.and_then(|block| Manifest::decode(&block).ok());
+        Ok(decoded.is_none_or(|decoded| media_of(&decoded).iter().any(|cid| self.blobs.has(cid))))
     }
 
     /// The newest revision of a capture that counts as complete.

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use horahora_protocol::manifest::{Manifest, MediaKind};
+use horahora_protocol::{
+    Cid,
+    manifest::{Manifest, MediaKind},
+};
 use horahora_storage::{
     blobs::{
         Blobs, loose_sizes,
@@ -17,9 +20,7 @@ const SHEET_PICTURES: u64 = 25;
 
 /// `rungs` are the later jobs of the manifest's capture.
 pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> Holding {
-    let chunks = manifest.original.iter().flat_map(|file| &file.chunks).map(|chunk| chunk.cid);
-    let segments = manifest.renditions.iter().flat_map(|made| &made.segments).map(|segment| segment.cid);
-    let media: BTreeSet<_> = chunks.chain(segments).collect();
+    let media = media_of(manifest);
     let (mut row, mut media_bytes, mut other_bytes) = (Holding::default(), 0, 0);
     let (pack, all) = (blobs.packs().index().get(&PackId::of(manifest)), manifest.blobs());
     for (blob, loose_bytes) in all.iter().zip(loose_sizes(blobs, pack.as_deref(), &all)) {
@@ -50,6 +51,13 @@ pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> H
         is_packed: pack.is_some() || manifest.original.is_empty(),
         ..row
     }
+}
+
+/// The blobs of the original files, and the segments.
+pub(super) fn media_of(manifest: &Manifest) -> BTreeSet<Cid> {
+    let chunks = manifest.original.iter().flat_map(|file| &file.chunks).map(|chunk| chunk.cid);
+    let segments = manifest.renditions.iter().flat_map(|made| &made.segments).map(|segment| segment.cid);
+    chunks.chain(segments).collect()
 }
 
 /// Estimated size of the previews and encoded renditions that a video still lacks. Missing renditions are assumed to be as large as the originals.

@@ -170,7 +170,7 @@ pub async fn drop_group(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError
     feeds.store.write(batch)?;
     feeds.own.lock().await.remove(group);
     feeds.groups.remove(group);
-    feeds.catalogue.forget(group)?;
+    feeds.catalogue.forget(group).await?;
     feeds.catalogue.budgets.set(group, None)?;
     feeds.store.durable().await?;
     feeds.moved.send_replace(());
