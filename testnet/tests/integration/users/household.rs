@@ -51,6 +51,15 @@ async fn viewers_see_a_new_group_unless_the_group_or_the_node_refuses() {
     assert_eq!(child.get(&file).await.status(), StatusCode::OK);
     assert_eq!(Browser::visitor(&friend).get(&file).await.status(), StatusCode::NOT_FOUND);
     assert!(!read(&child, "/api/v1/groups").await.to_string().contains("Keepers"), "viewers see no members");
+    for (sign_up, is_warned) in [("open", true), ("invited", false)] {
+        let policy = json!({ "sign_up": sign_up });
+        friend.post("/api/v1/house", &policy).await.unwrap().error_for_status().unwrap();
+        let is_right = async || {
+            let findings = friend.get_as_admin("/api/v1/health").await?["findings"].to_string();
+            Ok(findings.contains("Open sign-up") == is_warned)
+        };
+        friend.until("only an open sign-up has a warning", is_right).await.unwrap();
+    }
 
     let again = founder.cli(&["import", dir.path().to_str().unwrap(), "--only-me"]).await.unwrap();
     assert!(String::from_utf8_lossy(&again.stdout).contains("still shared: Tea"), "{again:?}");
