@@ -23,7 +23,7 @@ use horahora_storage::{
 use horahora_system::clock;
 use parking_lot::{Mutex, RwLock};
 
-use self::{judged::Judged, votes::Votes};
+use self::{history::Timeline, judged::Judged, votes::Votes};
 use super::groups::{Groups, View};
 
 mod cases;
@@ -44,8 +44,8 @@ const CREATOR_AND_TAG_KINDS: [u8; 4] = [1, 2, 4, 5];
 /// The nodes that have written a verdict, under [`judge_key`].
 const JUDGES: Table<bool> = Table::named("verdicts");
 
-/// The history of each group, with the view from which it was read.
-type Histories = BTreeMap<GroupId, (Arc<View>, Arc<History>)>;
+/// The timeline of each group, with the view from which it was read.
+type Timelines = BTreeMap<GroupId, (Arc<View>, Arc<Timeline>)>;
 
 /// Handle to the approvals of all groups. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -55,7 +55,7 @@ pub struct Approvals {
     revision: Arc<AtomicU64>,
     rejections_changed: Arc<AtomicU64>,
     judged: Arc<RwLock<Judged>>,
-    histories: Arc<Mutex<Histories>>,
+    timelines: Arc<Mutex<Timelines>>,
 }
 
 impl Approvals {
@@ -79,7 +79,7 @@ impl Approvals {
             revision: Arc::default(),
             rejections_changed: Arc::default(),
             judged,
-            histories: Arc::default(),
+            timelines: Arc::default(),
         })
     }
 
@@ -246,7 +246,7 @@ impl Approvals {
         Ok(())
     }
 
-    /// The time of the latest vote or change of the rules that a new verdict or block must follow.
+    /// The time of the latest vote, change of the rules or own appointment that a new verdict or block must follow.
     pub(crate) fn latest_time(&self, group: &GroupId, body: &Body) -> Result<Option<Timestamp>, StoreError> {
         let (batch, mut subjects) = (Batch::default(), subjects_of(body).1.to_vec());
         for subject in subjects_of(body).1 {
@@ -256,12 +256,11 @@ impl Approvals {
                 subjects.extend(self.subjects(&batch, group, &video)?);
             }
         }
-        let mut latest = self
-            .groups
-            .get(group)
-            .map(|view| self.history(&view))
-            .transpose()?
-            .map(|all| all.current().since);
+        let timeline = self.groups.get(group).map(|view| self.timeline(&view)).transpose()?;
+        let mut latest = timeline.map(|timeline| {
+            let appointed = timeline.appointments.get(&self.groups.me()).copied().unwrap_or_default();
+            timeline.history.current().since.max(appointed)
+        });
         for subject in &subjects {
             let spellings = self.judged.read().spellings(group, subject);
             for (spelling, step) in spellings.iter().flat_map(|one| [(one, Step::Fetch), (one, Step::Show)]) {
@@ -275,7 +274,7 @@ impl Approvals {
     /// Current verdicts of a group on creators and tags, and its rejected videos, up to `limit` of each, newest first.
     pub fn standing(&self, group: &GroupId, step: Step, limit: usize) -> Result<Vec<Vote>, StoreError> {
         let Some(view) = self.groups.get(group) else { return Ok(Vec::new()) };
-        let (history, mut by_subject) = (self.history(&view)?, BTreeMap::<_, Vec<_>>::new());
+        let (timeline, mut by_subject) = (self.timeline(&view)?, BTreeMap::<_, Vec<_>>::new());
         let kinds = match step {
             Step::Fetch => 0..3_u8,
             Step::Show => 3..6,
@@ -283,13 +282,15 @@ impl Approvals {
         for kind in kinds {
             let prefix = [&group.to_bytes()[..], &[kind]].concat();
             for (_, votes) in self.store.scan(&VERDICTS, &prefix, None, usize::MAX)? {
-                by_subject
-                    .entry(normalised(&votes.subject))
-                    .or_default()
-                    .extend(votes.counting(&view.group, step));
+                by_subject.entry(normalised(&votes.subject)).or_default().extend(votes.counting(
+                    &view.group,
+                    &timeline.appointments,
+                    step,
+                ));
             }
         }
-        let mut rows: Vec<_> = by_subject.values().filter_map(|votes| decision(&history, votes)).collect();
+        let mut rows: Vec<_> =
+            by_subject.values().filter_map(|votes| decision(&timeline.history, votes)).collect();
         rows.iter_mut().for_each(|row| row.at = row.at.min(clock::now()));
         rows.sort_by_key(|row| std::cmp::Reverse(row.at));
         let mut videos = 0;
@@ -314,14 +315,18 @@ impl Approvals {
     }
 
     fn history(&self, view: &Arc<View>) -> Result<Arc<History>, StoreError> {
+        Ok(self.timeline(view)?.history.clone())
+    }
+
+    fn timeline(&self, view: &Arc<View>) -> Result<Arc<Timeline>, StoreError> {
         // Each change of a group replaces its view.
-        if let Some((_, known)) = self.histories.lock().get(&view.id).filter(|(of, _)| Arc::ptr_eq(of, view))
+        if let Some((_, known)) = self.timelines.lock().get(&view.id).filter(|(of, _)| Arc::ptr_eq(of, view))
         {
             return Ok(known.clone());
         }
-        let history = Arc::new(history::read(&self.store, view)?);
-        self.histories.lock().insert(view.id, (view.clone(), history.clone()));
-        Ok(history)
+        let timeline = Arc::new(history::read(&self.store, view)?);
+        self.timelines.lock().insert(view.id, (view.clone(), timeline.clone()));
+        Ok(timeline)
     }
 }
 

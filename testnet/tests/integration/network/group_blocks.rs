@@ -122,6 +122,15 @@ async fn block_reaches_members_with_identical_files_and_can_be_undone() {
     assert_has(browser.get("/blocks").await.html().await, &["in effect: 3", "All videos tagged clips"]);
     admin.cli_json(&["block", "--tag=Clips", "--undo"]).await.unwrap();
     until_shown(&both, &["sm3", "sm4"], true).await;
+
+    // A member's approval does not lift a block, and neither does the member's later promotion.
+    assert_has(output(&member, &["approve", "sm2", "--group", CLUB]).await, &["1 of 1 stay rejected"]);
+    admin.cli_json(&["group", "role", &member.id().await.unwrap(), "admin", "--group", CLUB]).await.unwrap();
+    let is_admin = async || Ok(member.group(CLUB).await?["role"] == "admin");
+    member.until("the member is an admin", is_admin).await.unwrap();
+    assert_has(output(&member, &["block"]).await, &["niconico:sm2  Junk"]);
+    member.cli_json(&["block", "sm2", "--undo"]).await.unwrap();
+    until_shown(&both, &["sm2"], true).await;
 }
 
 #[tokio::test]

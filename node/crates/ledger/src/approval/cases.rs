@@ -1,6 +1,6 @@
 //! Gathers the facts about a video in a group for [`belonging`].
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_protocol::{
     Cid, Timestamp,
@@ -104,7 +104,7 @@ impl Approvals {
     pub(super) fn votes(
         &self,
         batch: &Batch,
-        view: &View,
+        view: &Arc<View>,
         subject: &Subject,
     ) -> Result<Vec<Vote>, StoreError> {
         let spellings = self.judged.read().spellings(&view.id, subject);
@@ -112,14 +112,16 @@ impl Approvals {
         for spelling in spellings {
             for step in [Step::Fetch, Step::Show] {
                 let row = self.store.get_after(batch, &VERDICTS, &subject_key(&view.id, step, &spelling))?;
-                let votes = row.into_iter().flat_map(|votes| votes.counting(&view.group, step));
+                let Some(row) = row else { continue };
+                let timeline = self.timeline(view)?;
+                let votes = row.counting(&view.group, &timeline.appointments, step);
                 all.extend(votes.map(|vote| Vote { subject: subject.clone(), ..vote }));
             }
         }
         Ok(all)
     }
 
-    fn case(&self, batch: &Batch, view: &View, video: &VideoRow) -> Result<Case, StoreError> {
+    fn case(&self, batch: &Batch, view: &Arc<View>, video: &VideoRow) -> Result<Case, StoreError> {
         let mut case = Case::default();
         let has_creators_or_tags = self.judged.read().has_creators_or_tags(&view.id);
         let subjects = match has_creators_or_tags {
@@ -152,7 +154,7 @@ impl Approvals {
         &self,
         batch: &Batch,
         step: Step,
-        (view, history): (&View, &History),
+        (view, history): (&Arc<View>, &History),
         video: &VideoRow,
         early_enough: Option<Timestamp>,
     ) -> Result<Option<Timestamp>, StoreError> {

@@ -1,6 +1,9 @@
-//! Reads from the facts of a group which rules it had at which time.
+//! Reads from the facts of a group which rules it had at which time, and when its admins were appointed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use horahora_protocol::{
     NodeId, Timestamp,
@@ -26,7 +29,35 @@ enum Change<'a> {
     Member(NodeId, bool),
 }
 
-pub(super) fn read(store: &Store, view: &View) -> Result<History, StoreError> {
+/// The signed time at which each node was first made an admin. The founder has none.
+pub(super) type Appointments = BTreeMap<NodeId, Timestamp>;
+
+#[derive(Debug)]
+pub(super) struct Timeline {
+    pub(super) history: Arc<History>,
+    pub(super) appointments: Appointments,
+}
+
+pub(super) fn read(store: &Store, view: &View) -> Result<Timeline, StoreError> {
+    Ok(Timeline { history: Arc::new(periods(store, view)?), appointments: appointments(store, view)? })
+}
+
+fn appointments(store: &Store, view: &View) -> Result<Appointments, StoreError> {
+    let mut all = Appointments::new();
+    for (place, fact) in view.facts() {
+        if let Fact::Rule { node, role: Some(Role::Admin), .. } = fact
+            && *node != view.founder()
+            && view.group.is_from_admin(place)
+            && let Some(at) = time_of(store, view, place)?
+        {
+            let first = all.entry(*node).or_insert(at);
+            *first = at.min(*first);
+        }
+    }
+    Ok(all)
+}
+
+fn periods(store: &Store, view: &View) -> Result<History, StoreError> {
     let changes = changes(store, view)?;
     let defaults = Rules::default();
     let (mut rules, mut is_governed) = (&defaults, false);

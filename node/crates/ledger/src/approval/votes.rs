@@ -9,6 +9,8 @@ use horahora_protocol::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::history::Appointments;
+
 /// Number of a node's latest votes on one subject that are kept. Earlier ones only show since when a decision stands.
 const MAX_PER_NODE: usize = 16;
 
@@ -88,10 +90,18 @@ impl Votes {
         self.votes.iter().map(|vote| vote.at).max()
     }
 
-    /// The votes that have not lapsed with the role of their writer.
-    pub(super) fn counting(self, group: &Group, step: Step) -> impl Iterator<Item = belonging::Vote> {
+    /// The votes that have not lapsed with the role of their writer. Those from before an appointment stay a member's, because a
+    /// promotion must neither lift a block nor hide a video.
+    pub(super) fn counting(
+        self,
+        group: &Group,
+        appointments: &Appointments,
+        step: Step,
+    ) -> impl Iterator<Item = belonging::Vote> {
         self.votes.into_iter().filter_map(
             move |Vote { by, role, at, ruling, reason, reach, covers_earlier }| {
+                let is_before_appointment = appointments.get(&by).is_some_and(|since| at < *since);
+                let role = if is_before_appointment { role.min(Role::Member) } else { role };
                 let (is_admin, subject) =
                     (group.verdict_role(&by, role)? == Role::Admin, self.subject.clone());
                 Some(belonging::Vote {
