@@ -2,7 +2,7 @@
 //!
 //! A blob is needed as long as it is named by one of these roots, or by a manifest that a root names:
 //!
-//! - captures: their start, their draft, and every revision of their manifest
+//! - captures: their start, their draft, and every revision of their manifest. A deletion ignores the manifests of deleted videos
 //! - the hidden copies of void captures, and the manifests that a rebuild could not place
 //! - videos from a CAR file whose capture is not published yet
 //! - segments of renditions that are being encoded
@@ -238,13 +238,18 @@ impl GarbageCollector {
                     }
                     read.insert(*revision);
                 }
-                // On a full disk these rows could make the database fail, and with it the deletion.
-                if !batch.is_empty() && self.blobs.room().is_none_or(|room| room.free >= MIN_FREE_BYTES) {
-                    self.store.write(batch)?;
-                }
+                self.save_capture_blobs(batch)?;
             }
             // Reading a large archive takes a while, so let other tasks run.
             tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    /// On a full disk these rows could make the database fail, and with it the deletion.
+    fn save_capture_blobs(&self, batch: Batch) -> Result<(), StoreError> {
+        if !batch.is_empty() && self.blobs.room().is_none_or(|room| room.free >= MIN_FREE_BYTES) {
+            self.store.write(batch)?;
         }
         Ok(())
     }

@@ -151,3 +151,17 @@ async fn a_low_disk_does_not_stop_the_deletion_of_videos_that_share_blobs() {
         assert_eq!(video(&node, id).await["deleted"], true);
     }
 }
+
+#[tokio::test]
+async fn identical_files_go_with_the_last_of_their_videos() {
+    let (node, dir) = (Node::start(&[]).await.unwrap(), tempfile::tempdir().unwrap());
+    // Equal titles give equal files.
+    write_audio_folder(dir.path(), &[("sm1", "Same", &[]), ("sm2", "Same", &[])]).await;
+    let file_bytes = fs::metadata(dir.path().join("0 [sm1].m4a")).unwrap().len();
+    printed(&node, &["import", dir.path().to_str().unwrap(), "--household"]).await;
+    until_idle(&node).await.unwrap();
+    node.cli_json(&["delete", "niconico:sm1", "--yes", "--force"]).await.unwrap();
+    assert_eq!(video(&node, "niconico:sm2").await["held"], "whole");
+    let deleted = node.cli_json(&["delete", "niconico:sm2", "--yes", "--force"]).await.unwrap();
+    assert!(deleted["deleted"][0]["freed"].as_u64().unwrap() > file_bytes / 2, "{deleted}");
+}

@@ -2,9 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use horahora_protocol::{Cid, manifest::Manifest};
+use horahora_ledger::{
+    catalogue::capture_blobs::{CaptureBlobs, Prefix, prefix},
+    keeping,
+};
+use horahora_protocol::{Cid, VideoId, manifest::Manifest};
 use horahora_storage::blobs::packs::PackId;
-use horahora_storage::{blobs::BlobError, db::Batch, tables::VideoRow};
+use horahora_storage::{
+    blobs::BlobError,
+    db::{Batch, if_readable},
+    tables::{CaptureRow, VideoRow},
+};
 use tokio::sync::MutexGuard;
 
 use super::{GarbageCollector, GarbageError, unreadable};
@@ -19,6 +27,8 @@ pub struct VideoGarbage<'a> {
     packs: BTreeSet<PackId>,
     /// Every manifest that was read while searching for the blobs.
     read: BTreeSet<Cid>,
+    /// The manifests of earlier deleted videos that link some of the blobs, each with its video.
+    deleted_earlier: Vec<(Cid, VideoId)>,
     _revisions: MutexGuard<'a, ()>,
 }
 
@@ -33,7 +43,12 @@ pub async fn find_garbage_of<'a>(
     loop {
         let (manifests, candidates) = parts_of(collector, videos).await?;
         let mut read: BTreeSet<Cid> = manifests.keys().copied().collect();
+        // Manifests outlast a deletion. If they kept blobs, the data that two videos share would never go.
+        let deleted = deleted_captures(collector).await?;
+        read.extend(deleted.iter().flat_map(|(_, row)| row.revisions.clone()));
         let blobs = collector.without_needed(candidates, &mut read).await?;
+        let mut earlier = manifests_linking(collector, &deleted, &blobs).await?;
+        earlier.retain(|revision, _| !manifests.contains_key(revision));
         let revisions = collector.lock_revisions().await;
         // Reading the archive takes a while. If one of the videos got a new revision meanwhile, its blobs have to be
         // deleted as well.
@@ -47,13 +62,23 @@ pub async fn find_garbage_of<'a>(
                 packs.extend(collector.packs_of(&video.id));
             }
         }
+        let deleted_earlier =
+            earlier.iter().map(|(revision, manifest)| (*revision, manifest.video.clone())).collect();
         let mut counted = Vec::new();
-        for (revision, manifest) in manifests {
+        for (revision, manifest) in manifests.into_iter().chain(earlier) {
             if collector.catalogue.holdings.get(&revision)?.of_blobs > 0 {
                 counted.push((revision, manifest));
             }
         }
-        return Ok(VideoGarbage { collector, counted, blobs, packs, read, _revisions: revisions });
+        return Ok(VideoGarbage {
+            collector,
+            counted,
+            blobs,
+            packs,
+            read,
+            deleted_earlier,
+            _revisions: revisions,
+        });
     }
 }
 
@@ -95,6 +120,45 @@ async fn parts_of(
     Ok((manifests, blobs))
 }
 
+async fn deleted_captures(collector: &GarbageCollector) -> Result<Vec<(Cid, CaptureRow)>, GarbageError> {
+    let mut all = Vec::new();
+    for (id, _) in keeping::all_deleted(&collector.store)? {
+        if let Some(video) = if_readable(collector.catalogue.video(&id))? {
+            all.extend(collector.catalogue.captures.of(&video)?);
+        }
+        // A node can have deleted most of a large archive, so let other tasks run.
+        tokio::task::coop::consume_budget().await;
+    }
+    Ok(all)
+}
+
+/// The manifests of these captures that link any of the blobs.
+async fn manifests_linking(
+    collector: &GarbageCollector,
+    captures: &[(Cid, CaptureRow)],
+    blobs: &BTreeSet<Cid>,
+) -> Result<BTreeMap<Cid, Manifest>, GarbageError> {
+    let prefixes: BTreeSet<Prefix> = blobs.iter().map(prefix).collect();
+    let mut found = BTreeMap::new();
+    for (capture, row) in captures {
+        let key = capture.to_bytes();
+        let (mut known, mut batch) = (CaptureBlobs::of(&collector.store, &key)?, Batch::default());
+        for revision in &row.revisions {
+            if blobs.is_empty() || known.rules_out(revision, |one| prefixes.contains(one)) {
+                continue;
+            }
+            let Some(manifest) = collector.read_manifest(revision, row.by.is_some()).await? else { continue };
+            known.add(&key, *revision, &manifest, &mut batch);
+            if manifest.blobs().iter().any(|blob| blobs.contains(&blob.cid)) {
+                found.insert(*revision, manifest);
+            }
+        }
+        collector.save_capture_blobs(batch)?;
+        tokio::task::coop::consume_budget().await;
+    }
+    Ok(found)
+}
+
 impl VideoGarbage<'_> {
     /// Deletes the blobs, after the database rows of the videos were removed. If that fails, `undo` restores the rows.
     /// Returns the number of bytes freed.
@@ -107,6 +171,12 @@ impl VideoGarbage<'_> {
             .holdings
             .uncount(self.counted.iter().map(|(revision, manifest)| (*revision, manifest.capture)))?;
         store.durable().await?;
+        for (revision, video) in &self.deleted_earlier {
+            // A user may have requested the video again during the search.
+            if !keeping::is_deleted(store, video).unwrap_or(false) {
+                self.read.remove(revision);
+            }
+        }
         let freed = self.collector.delete(self.blobs, self.packs, &mut self.read).await;
         if freed.is_err() {
             store.write(undo)?;
