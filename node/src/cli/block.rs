@@ -43,7 +43,7 @@ pub(super) struct Block {
     /// Whether the videos of the creator or tag that the group has already go too [default: a terminal asks, otherwise no]
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     earlier: Option<bool>,
-    /// Whether identical files under other IDs go too [default: a terminal asks, otherwise yes]
+    /// Whether the other parts of a video and identical files under other IDs go too [default: a terminal asks, otherwise yes]
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     identical: Option<bool>,
     /// Undo the blocks and rejections of these videos, creators and tags
@@ -129,7 +129,7 @@ async fn ask(client: &Client, subjects: &Value, args: &Block) -> Result<(bool, b
     if effect.identical.is_empty() {
         return Ok((earlier, false));
     }
-    print("The group has identical files under other IDs:");
+    print("The group has other parts or identical files under other IDs:");
     print_videos(&effect.identical);
     Ok((earlier, ask_default_yes("Block them too?")?))
 }
@@ -147,7 +147,7 @@ fn print_effect(effect: &BlockEffect, covers_earlier: bool) {
         }
     }
     for (videos, heading) in [
-        (&effect.identical, "These identical files under other IDs are blocked too:"),
+        (&effect.identical, "These other parts and identical files are blocked too:"),
         (&effect.outside, "These videos are not in the group, so they are not blocked:"),
     ] {
         if !videos.is_empty() {

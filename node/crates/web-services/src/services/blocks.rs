@@ -101,7 +101,7 @@ pub struct BlockPlan {
     pub outside: Vec<VideoId>,
     /// Number of the videos of the creators and tags that the group has already.
     pub earlier: u64,
-    /// The group's other videos with the same files as the blocked ones.
+    /// The other parts of the blocked videos, and the group's other videos with the same files.
     pub identical: Vec<VideoId>,
 }
 
@@ -273,7 +273,7 @@ impl Blocks {
         let going = survey::videos_among(&subjects).chain(earlier.iter().filter(|_| covers_earlier));
         let going = going.filter(|_| seeks_identical).cloned().collect();
         Ok(BlockPreview::Plan(BlockPlan {
-            identical: survey::identical(&self.catalogue, &group.id, &going)?.into_iter().collect(),
+            identical: survey::related(&self.catalogue, &group.id, &going)?.into_iter().collect(),
             group: Arc::clone(group),
             subjects,
             outside: known.into_keys().collect(),

@@ -15,6 +15,7 @@ use horahora_protocol::{
     belonging::Belonging,
     group::GroupId,
 };
+use horahora_sources::anthology::{PartId, parts_of};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{SUMMARIES, VideoRow, summary_key},
@@ -100,8 +101,41 @@ pub(in crate::services) fn is_rejected(
         ))
 }
 
+/// The videos of a group that a block of these would otherwise miss: their other parts, and identical files.
+pub(super) fn related(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    videos: &BTreeSet<VideoId>,
+) -> Result<BTreeSet<VideoId>, StoreError> {
+    let mut found = other_parts(catalogue, group, videos)?;
+    let with_parts = videos.union(&found).cloned().collect();
+    found.extend(identical(catalogue, group, &with_parts)?);
+    Ok(found)
+}
+
+/// One link on Bilibili stands for all parts of a video, but each part has its own ID. Rejected parts are left out.
+fn other_parts(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    videos: &BTreeSet<VideoId>,
+) -> Result<BTreeSet<VideoId>, StoreError> {
+    let bvids: BTreeSet<_> = videos.iter().filter_map(PartId::of).map(|part| part.bvid).collect();
+    let mut found = BTreeSet::new();
+    for bvid in &bvids {
+        for part in parts_of(&catalogue.store, bvid)? {
+            if !videos.contains(&part.id)
+                && groups_of(catalogue, &part)?.contains(group)
+                && !is_rejected(catalogue, group, &Subject::Video(part.id.clone()))?
+            {
+                found.insert(part.id);
+            }
+        }
+    }
+    Ok(found)
+}
+
 /// The other videos of a group that have the same original files as one of these, unless the group has rejected them.
-pub(super) fn identical(
+fn identical(
     catalogue: &Catalogue,
     group: &GroupId,
     videos: &BTreeSet<VideoId>,
