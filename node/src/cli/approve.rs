@@ -2,9 +2,10 @@
 
 use std::process::ExitCode;
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
 use clap::Args;
 use horahora_api::types::approvals::{Judged, Queue};
+use horahora_protocol::VideoId;
 use serde_json::{Value, json};
 use url::form_urlencoded::byte_serialize;
 
@@ -99,11 +100,13 @@ pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> 
 
 /// Turns the values of `--creator` into the form of the API.
 pub(super) fn creators(texts: &[String]) -> Result<Vec<Value>> {
-    let parse = |creator: &String| {
-        let Some((site, id)) = creator.split_once('/') else {
-            bail!("{creator} is not a creator ID; use SITE/ID, for example niconico/4242");
-        };
-        Ok(json!({ "site": site, "id": id }))
+    let parse = |creator: &String| -> Result<Value> {
+        // A creator has the site of its videos, so a name that no video's ID can have would match nothing.
+        let id = creator.split_once('/').and_then(|(site, id)| VideoId::new(site, id).ok());
+        let id = id.with_context(|| {
+            format!("{creator} is not a creator ID; use SITE/ID, for example niconico/4242")
+        })?;
+        Ok(json!({ "site": id.site(), "id": id.site_id() }))
     };
     texts.iter().map(parse).collect()
 }

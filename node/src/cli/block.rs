@@ -99,6 +99,12 @@ pub(super) async fn block(global: &Global, args: Block) -> Result<ExitCode> {
         print(&effect);
     } else {
         print_effect(&effect, earlier);
+        let has_creator_or_tag = !args.creator.is_empty() || !args.tag.is_empty();
+        if has_creator_or_tag && effect.earlier == 0 {
+            print(
+                "The group shows no video of this creator or tag so far. If you expected some, check the spelling.",
+            );
+        }
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -78,6 +78,8 @@ async fn block_reaches_members_with_identical_files_and_can_be_undone() {
         &["no admin of a group"],
     );
     assert_has(output(&admin, &["block", "sm1", "--undo"]).await, &["neither blocked nor rejected"]);
+    let by_link = ["block", "--creator=https://www.nicovideo.jp/user/12", "--reason=does-not-belong"];
+    assert_has(output(&admin, &by_link).await, &["is not a creator ID"]);
     assert_has(browser.get(&watch("sm1")).await.html().await, &["Block in Club"]);
     let page = Browser::admin(&member).await.get(&watch("sm1")).await.html().await;
     assert!(page.contains("Block for viewers") && !page.contains("Block in Club"), "{page}");
