@@ -87,8 +87,7 @@ impl GroupMeasures {
         all.filter(|one| one.measure.action > Action::Lift && one.measure.at >= time).cloned().collect()
     }
 
-    /// The hide or takedown of a group's capture that `maker` made. A measure against the video itself takes precedence over
-    /// those against its creator or the maker.
+    /// The hide or takedown of a group's capture that `maker` made.
     #[must_use]
     pub fn of_capture(
         &self,
@@ -98,12 +97,9 @@ impl GroupMeasures {
     ) -> Option<AdminMeasure> {
         let found = self.found.read();
         let latest = &found.get(group)?.latest;
-        let wider = || {
-            let targets = wider_targets(video, maker);
-            targets.filter_map(|target| latest.get(&target)).max_by_key(|one| one.measure.action)
-        };
-        let decisive = latest.get(&Target::Video(video.id.clone())).or_else(wider)?;
-        (decisive.measure.action > Action::Lift).then(|| decisive.clone())
+        let itself = latest.get(&Target::Video(video.id.clone()));
+        let wider = wider_targets(video, maker).filter_map(|target| latest.get(&target));
+        decisive(itself, wider, |one| (one.measure.at, one.measure.action)).cloned()
     }
 
     /// Whether this node ignores the measures of a group's admins.
@@ -147,6 +143,18 @@ impl GroupMeasures {
 pub(crate) fn wider_targets(video: &VideoRow, maker: Option<NodeId>) -> impl Iterator<Item = Target> {
     let creator = video.creator_id.clone().map(|id| Target::Creator { site: video.id.site().to_owned(), id });
     creator.into_iter().chain(maker.map(Target::Node)).chain(video.id.recorded_under().map(Target::Video))
+}
+
+/// The hide or takedown that applies to a video. Its own measure is an exception only from earlier wider ones, because the end of
+/// a short hide also stays stored.
+pub(crate) fn decisive<T>(
+    itself: Option<T>,
+    wider: impl Iterator<Item = T>,
+    time_and_action: impl Fn(&T) -> (Timestamp, Action),
+) -> Option<T> {
+    let since = itself.as_ref().map(|one| time_and_action(one).0);
+    let all = wider.filter(|one| Some(time_and_action(one).0) > since).chain(itself);
+    all.filter(|one| time_and_action(one).1 > Action::Lift).max_by_key(|one| time_and_action(one).1)
 }
 
 pub(crate) fn record(entry: &Entry, measure: &Measure, batch: &mut Batch) {
@@ -199,6 +207,22 @@ fn opt_out_key(group: &GroupId) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_video_is_an_exception_only_from_earlier_measures() {
+        let measure = |at: u64, action: Action| (Timestamp(at), action);
+        let of_creator = measure(5, Action::TakeDown);
+        for (itself, expected) in [
+            (None, Some(Action::TakeDown)),
+            (Some(measure(4, Action::Lift)), Some(Action::TakeDown)),
+            (Some(measure(4, Action::Hide)), Some(Action::TakeDown)),
+            (Some(measure(6, Action::Hide)), Some(Action::Hide)),
+            (Some(measure(6, Action::Lift)), None),
+        ] {
+            let found = decisive(itself, std::iter::once(of_creator), |one| *one);
+            assert_eq!(found.map(|(_, action)| action), expected, "{itself:?}");
+        }
+    }
 
     #[test]
     fn latest_measure_counts_in_any_order() {

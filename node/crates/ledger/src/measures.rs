@@ -26,7 +26,7 @@ use horahora_storage::{
 use parking_lot::RwLock;
 
 use crate::{
-    group_measures::{AdminMeasure, GroupMeasures, wider_targets},
+    group_measures::{AdminMeasure, GroupMeasures, decisive, wider_targets},
     groups::Groups,
 };
 
@@ -295,13 +295,14 @@ impl EffectiveMeasures {
         video.capture.map_or(Ok(None), |capture| self.store.get(&CAPTURES, &capture.to_bytes()))
     }
 
-    /// The measure of this node or of its trusted lists. One against the video itself takes precedence over those against its
-    /// creator or the node that archived it.
+    /// The measure of this node or of its trusted lists. No list overrules this node's decision about the video itself.
     fn local(&self, video: &VideoRow, shown: Option<&CaptureRow>) -> Option<EffectiveMeasure> {
-        if let Some(itself) = self.of(&Target::Video(video.id.clone())) {
-            return Some(itself).filter(|standing| standing.action > Action::Lift);
-        }
-        self.strongest(wider_targets(video, shown.map(|row| row.by.unwrap_or(self.me))))
+        let itself = self.of(&Target::Video(video.id.clone()));
+        let is_own = itself.as_ref().is_some_and(|one| one.nodes == [self.me]);
+        let targets = wider_targets(video, shown.map(|row| row.by.unwrap_or(self.me)));
+        let wider =
+            targets.filter_map(|target| self.of(&target)).filter(|one| !is_own || one.nodes == [self.me]);
+        decisive(itself, wider, |one| (one.at, one.action))
     }
 
     /// The measure of a group's admins that applies on this node.

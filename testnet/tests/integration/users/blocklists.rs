@@ -197,6 +197,8 @@ async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
         StatusCode::OK,
         "a decision on one video overrides that on its creator"
     );
+    decide(attic, "creator", &creator, "hide", "a letter").await;
+    assert_eq!(status(attic, OTHER).await, StatusCode::FORBIDDEN, "a later block ends the exception");
     decide(attic, "creator", &creator, "lift", "").await;
     becomes(barn, OTHER, StatusCode::OK).await;
 

@@ -10,7 +10,7 @@ use horahora_ledger::{
     measures::EffectiveMeasures,
 };
 use horahora_protocol::{
-    NodeId, VideoId,
+    NodeId, Timestamp, VideoId,
     entry::Body,
     group::{GroupId, Role},
     limits,
@@ -175,7 +175,8 @@ impl Measures {
         let Decision { target, action, by, .. } = decision;
         // The clock of another admin may run ahead.
         let earlier = self.in_effect().admins().against(&target).into_values();
-        let at = earlier.map(|earlier| earlier.measure.at.plus_ms(1)).fold(clock::now(), Ord::max);
+        let times = earlier.map(|earlier| earlier.measure.at).chain(self.blocked_by_admins_at(&target)?);
+        let at = times.map(|at| at.plus_ms(1)).fold(clock::now(), Ord::max);
         let row = MeasureRow {
             node: me,
             at,
@@ -192,6 +193,14 @@ impl Measures {
         let body = Body::Measure(Measure { v: 1, at, target, action, reason });
         self.feeds.publish(&groups, body, |_, batch| batch.put(&MEASURES, &key, &row)).await?;
         Ok(())
+    }
+
+    /// The time of the admins' measure that covers a video, for example through its creator. An exception must be later.
+    fn blocked_by_admins_at(&self, target: &Target) -> Result<Option<Timestamp>, StoreError> {
+        let Target::Video(id) = target else { return Ok(None) };
+        let Some(video) = self.catalogue.video(id)? else { return Ok(None) };
+        let measure = self.in_effect().of_video(&video)?;
+        Ok(measure.filter(|measure| measure.group.is_some()).map(|measure| measure.at))
     }
 
     /// The groups that this node governs as an admin, and in which a measure against the target is in effect.
