@@ -20,7 +20,7 @@ use super::{
 
 /// Tickets are longer than this, and their IDs are shorter.
 const MAX_ID_CHARS: usize = 100;
-const VERDICTS_LAPSE: &str = "If the approvals and rejections lapse, approved videos wait again, and rejected ones are downloaded unless they need approval.";
+const VERDICTS_LAPSE: &str = "If the approvals and rejections lapse, approved videos wait again, and rejected or blocked ones are shown or downloaded unless they need approval.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Contribution {

@@ -191,6 +191,6 @@ impl Memberships {
 pub fn verdicts_undecided() -> ApiError {
     let message = "Nothing was changed, because the member has approved or rejected videos. Choose whether that stays with \
                    `--keep-verdicts yes` or `no`, or with `keep_verdicts` in the API. If it lapses, approved videos wait again, \
-                   and rejected ones are downloaded unless they need approval.";
+                   and rejected or blocked ones are shown or downloaded unless they need approval.";
     ApiError::new(StatusCode::CONFLICT, "verdicts-undecided", message)
 }
