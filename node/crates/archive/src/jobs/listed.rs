@@ -212,7 +212,9 @@ impl ListedVideos {
                 let approvals = self.deps.catalogue.approvals();
                 apply::admission::update_video(&self.deps.store, approvals, &mut tx, Some(&row), &item.id)?;
             }
-            row.news |= row.count > before;
+            if row.count > before {
+                apply::requests::note_more_videos(&mut row, now.map(|now| now.n), clock::now());
+            }
             if let Some(now) = now {
                 row.title.clone_from(now.title);
                 row.list |= now.list;

@@ -14,9 +14,6 @@ use horahora_storage::{
 
 use super::deletion_waves::is_endangered;
 
-/// Minimum time between a request and a video found for it, so that the video counts as fresh. The first listing of the largest
-/// sources takes about an hour.
-const FRESH_MS: u64 = 12 * 3_600_000;
 /// Factor for videos that come before all ordinary ones.
 const URGENT_FACTOR: u32 = 1 << 20;
 /// Factor for approved videos. It is small, because a group can approve thousands, and other requests must not wait for them.
@@ -108,17 +105,13 @@ fn approval_tier(approvals: &Approvals, video: &VideoRow) -> Result<Tier, StoreE
     Ok(Tier::Ordinary)
 }
 
-/// Whether a video is new on the site, because it was published after the request or found when the source was checked
-/// again.
+/// Whether a video is new on the site. All other downloads wait for such videos, so the older ones of a list must never count,
+/// however late this node learns of them.
 fn is_fresh(video: &VideoRow, row: &RequestRow) -> bool {
-    let published = video.published_at.is_some_and(|at| at > row.at);
-    let first_listing = row.next_at.0.saturating_sub(row.interval_ms);
-    published
-        || match row.listings {
-            // Only a quick check finds videos after the first listing.
-            ..=1 => first_listing > 0 && video.added.0 > first_listing,
-            _ => video.added.ms_since(row.at) > FRESH_MS,
-        }
+    match video.published_at {
+        Some(at) => at > row.at,
+        None => row.backlog_at.is_some_and(|at| video.added > at),
+    }
 }
 
 /// Returns the class of a rendition. Low resolutions come first, for all requests alike, and AV1 comes last. Each step of
@@ -131,7 +124,34 @@ pub(super) fn class_of_rung(rung: &str) -> PriorityClass {
 
 #[cfg(test)]
 mod tests {
+    use horahora_protocol::{Codec, NodeKey, Timestamp, VideoId, request::Options};
+
     use super::*;
+
+    #[test]
+    fn only_new_uploads_are_fresh_however_late_a_member_learns_of_the_list() {
+        let day = |day: u64| Timestamp(day * apply::requests::DAY_MS);
+        let (id, by) = (Cid::of(Codec::DagCbor, b"a request"), NodeKey::from_secret(&[7; 32]).node_id());
+        let mut row = RequestRow::new(id, "https://example.org/tag", day(10), id, by, Options::default());
+        apply::requests::schedule_next_listing(&mut row, day(10), true);
+        // The listing that brings the video, the day of its arrival, the day of its upload, and the result.
+        for (n, added, published, expected) in [
+            (Some(0), 11, Some(1), false),
+            (Some(0), 11, None, false),
+            (None, 12, None, true),
+            (Some(1), 13, None, true),
+            (Some(2), 14, Some(1), false),
+            (Some(10), 20, None, false),
+            (Some(10), 20, Some(19), true),
+        ] {
+            let video = VideoRow {
+                published_at: published.map(day),
+                ..VideoRow::queued(VideoId::generic("a video"), String::new(), String::new(), day(added))
+            };
+            apply::requests::note_more_videos(&mut row, n, day(added));
+            assert_eq!(is_fresh(&video, &row), expected, "{n:?} {added} {published:?}");
+        }
+    }
 
     #[test]
     fn new_uploads_and_requested_videos_share_the_workers_with_those_of_a_deleting_creator() {

@@ -91,11 +91,11 @@ impl NewVideos {
         Ok(())
     }
 
-    /// The time at which the first listing of each source ended.
-    fn starts(&self, rows: &[RequestRow]) -> Result<BTreeMap<Cid, Timestamp>, StoreError> {
+    fn starts(&self, rows: &[RequestRow]) -> Result<BTreeMap<Cid, Start>, StoreError> {
         let start = |row: &RequestRow| {
             let first_listing = self.jobs.queue().get(&JobKey::List { request: row.id, n: 0 })?;
-            Ok((row.id, first_listing.map_or(row.at, |job| job.updated)))
+            let listed_at = first_listing.map_or(row.at, |job| job.updated);
+            Ok((row.id, Start { listed_at, backlog_at: row.backlog_at }))
         };
         rows.iter().map(start).collect()
     }
@@ -103,7 +103,7 @@ impl NewVideos {
     fn retry_if_new(
         &self,
         job: &JobRow,
-        starts: &BTreeMap<Cid, Timestamp>,
+        starts: &BTreeMap<Cid, Start>,
         now: Timestamp,
     ) -> Result<(), StoreError> {
         let Some(id) = job.video.as_ref().filter(|_| is_due(job, self.interval_ms, now)) else {
@@ -114,12 +114,29 @@ impl NewVideos {
         };
         let is_recent = video.published_at.is_some_and(|at| now.ms_since(at) < NEW_MS);
         let mut starts = video.requests.iter().filter_map(|request| starts.get(request));
-        let is_new = starts.any(|start| is_recent || job.created > *start);
+        let is_new =
+            starts.any(|start| is_recent || start.precedes(job.created, video.published_at.is_some()));
         // A retry would end the pause of the site.
         if is_new && video.manifest.is_none() && self.jobs.closed(&job.url).is_none() {
             self.jobs.queue().retry(&job.key)?;
         }
         Ok(())
+    }
+}
+
+/// The times at which this node got the older videos of a source.
+#[derive(Debug)]
+struct Start {
+    /// The end of the first listing.
+    listed_at: Timestamp,
+    backlog_at: Option<Timestamp>,
+}
+
+impl Start {
+    /// Whether a video was found after the older ones. Wider options and a late join bring those after the first listing too. A
+    /// video without a date gets the benefit of the doubt, because a later listing must not end its retries.
+    fn precedes(&self, found_at: Timestamp, has_date: bool) -> bool {
+        found_at > self.listed_at && (!has_date || self.backlog_at.is_none_or(|at| found_at > at))
     }
 }
 
@@ -145,6 +162,13 @@ mod tests {
     use horahora_storage::tables::State;
 
     use super::*;
+
+    #[test]
+    fn old_videos_from_a_later_listing_of_the_whole_source_are_not_new() {
+        let start = Start { listed_at: Timestamp(10), backlog_at: Some(Timestamp(20)) };
+        let is_new = |has_date| [5, 15, 25].map(|found_at| start.precedes(Timestamp(found_at), has_date));
+        assert_eq!([is_new(true), is_new(false)], [[false, false, true], [false, true, true]]);
+    }
 
     #[test]
     fn a_withheld_video_is_retried_within_hours_for_a_month() {

@@ -234,7 +234,9 @@ fn add_videos(
             add_video(catalogue, group, &mut row, item, known, tx)?;
         }
     }
-    row.news |= row.count > before.count;
+    if row.count > before.count {
+        requests::note_more_videos(&mut row, Some(listing.n), clock::now());
+    }
     let at = entry.at.min(clock::now());
     if listing.last && (!is_repeat || row.next_at < at) {
         let news = std::mem::take(&mut row.news);

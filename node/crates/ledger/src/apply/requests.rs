@@ -194,6 +194,14 @@ pub const FULL_PASS: u32 = 10;
 /// Longest interval between two listings of a followed source.
 pub const MAX_INTERVAL_MS: u64 = 8 * DAY_MS;
 
+/// Records that a request has got further videos: from the listing `n`, or else from a check.
+pub fn note_more_videos(row: &mut RequestRow, n: Option<u32>, now: Timestamp) {
+    row.news = true;
+    if n.is_some_and(|n| n.is_multiple_of(FULL_PASS)) {
+        row.backlog_at = Some(now);
+    }
+}
+
 /// Sets the time of the next listing: after one day if the last listing found new videos, otherwise after twice the
 /// last interval, up to eight days.
 pub fn schedule_next_listing(row: &mut RequestRow, at: Timestamp, news: bool) {

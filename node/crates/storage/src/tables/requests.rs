@@ -76,6 +76,9 @@ pub struct RequestRow {
     /// Time at which a member last finished a listing; 0 if that is unknown.
     #[serde(default)]
     pub listed_at: Timestamp,
+    /// Time at which this node last learned of videos from a listing of the whole source. Later ones are new uploads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backlog_at: Option<Timestamp>,
     /// Time of the next listing; 0 for never.
     #[serde(default)]
     pub next_at: Timestamp,
@@ -112,6 +115,7 @@ impl RequestRow {
             is_inherited: false,
             repeated_at: None,
             listed_at: Timestamp::default(),
+            backlog_at: None,
             next_at: Timestamp::default(),
             interval_ms: 0,
         }
