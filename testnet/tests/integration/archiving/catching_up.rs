@@ -106,6 +106,36 @@ async fn a_listing_that_was_interrupted_beyond_the_deepest_page_of_its_site_reac
 }
 
 #[tokio::test]
+async fn a_member_that_joins_during_the_first_listing_gets_the_whole_list() {
+    let fixture = fixture().await.unwrap();
+    let ((mut founder, _first), (member, _second)) =
+        tokio::join!(start_with_approvals(&fixture), start(&fixture));
+    let url = tag_url("JOINED_110");
+    fixture.set_error("JOINED_110", Some("503"));
+    let id = request_in_group(&founder, &url).await;
+    founder.settled(&id, &["waiting"]).await.unwrap();
+    founder.stop().await.unwrap();
+    {
+        // With the overlap, the listing continues on the second page.
+        let store = Store::open(&founder.data().join("db")).unwrap();
+        let (key, row) = store.readable(&REQUESTS).unwrap().remove(0);
+        store.put(&REQUESTS, &key, &RequestRow { reached: 300, has_read_alone: true, ..row }).unwrap();
+        store.durable().await.unwrap();
+    }
+    founder.restart().await.unwrap();
+    member.cli_json(&["pause"]).await.unwrap();
+    let ticket = founder.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
+    member.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
+    let has_joined = async || Ok(founder.group(GROUP).await?["members"] == 2);
+    founder.until("the member has joined", has_joined).await.unwrap();
+    fixture.set_error("JOINED_110", None);
+    request_in_group(&founder, &url).await;
+    let path = format!("/api/v1/requests/{id}");
+    let has_all = async || Ok(member.get_as_admin(&path).await.is_ok_and(|request| request["count"] == 110));
+    member.until("the member has all videos", has_all).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_listing_that_continues_behind_its_known_videos_starts_again() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) = start_with_approvals(&fixture).await;

@@ -84,6 +84,8 @@ pub(super) struct Reached<'a> {
     pub(super) list: bool,
     /// Number of videos listed so far, from the start of the source.
     pub(super) videos: u64,
+    /// See [`RequestRow::has_read_alone`].
+    pub(super) has_read_alone: bool,
 }
 
 /// Splits a listing into the parts that are sent to the other members.
@@ -219,7 +221,7 @@ impl ListedVideos {
                 row.title.clone_from(now.title);
                 row.list |= now.list;
                 if !is_replaced(&self.deps.store, &row, now.n)? {
-                    row.reached = now.videos;
+                    (row.reached, row.has_read_alone) = (now.videos, now.has_read_alone);
                 }
             }
             apply::requests::put(&mut tx, key, &row);

@@ -278,6 +278,9 @@ impl ListingJob {
         }
         let mut reached = 0;
         let mut changed = Vec::new();
+        // Other members skip their own first listing once this one ends, so they need all of its pages.
+        let mut has_read_alone = n == 0 && skip > 0 && row.has_read_alone;
+        let is_alone = || self.deps.catalogue.members(&group) <= 1;
         let mut undated = Undated::new(&self.deps, &ingest, row, extent.is_whole);
         loop {
             let known = |item: &Item| undated.is_past(item) || self.may_stop_at(extent, &request, item);
@@ -288,7 +291,8 @@ impl ListingJob {
             {
                 return group.hand_over().await;
             }
-            if reached == 0 && lister.skipped > 0 && self.has_lost_place(row, &page) {
+            let has_lost_place = reached == 0 && lister.skipped > 0 && self.has_lost_place(row, &page);
+            if has_lost_place || (has_read_alone && !is_alone()) {
                 drop(lister);
                 let from_start = RequestRow { reached: OVERLAP as u64, ..row.clone() };
                 return Box::pin(self.list_source(key, &from_start, n, job)).await;
@@ -314,7 +318,9 @@ impl ListingJob {
             self.known_ids.find_uploaded(&mut page, &group)?;
             title =
                 lister.title.clone().or(title).or_else(|| page.first().and_then(|item| item.title.clone()));
-            let now = Reached { n, title: &title, list: lister.list, videos: lister.skipped + reached };
+            has_read_alone |= n == 0 && lister.list && is_alone();
+            let videos = lister.skipped + reached;
+            let now = Reached { n, title: &title, list: lister.list, videos, has_read_alone };
             self.note_deleted(&page, &lister, &group)?;
             let is_news =
                 |item: &&Item| extent.publishes_known || !is_listed(&self.deps.catalogue, &request, &item.id);
@@ -343,6 +349,10 @@ impl ListingJob {
             lister.left_out.add("the rest of the list", "a request cannot have more videos");
         }
         self.conclude(row, n, job, lister, &changed).await?;
+        if has_read_alone && !is_alone() {
+            // The member that has just joined lists the source itself.
+            return Ok(());
+        }
         self.publish_last(&group, parts).await
     }
 

@@ -64,6 +64,9 @@ pub struct RequestRow {
     /// Number of videos from the start of the source that the current listing has reported so far.
     #[serde(default)]
     pub reached: u64,
+    /// Whether this node was the only member while its first listing read some of those videos. It has not published them.
+    #[serde(default)]
+    pub has_read_alone: bool,
     /// Whether the current listing was started by the subscription instead of a user.
     #[serde(default)]
     pub by_itself: bool,
@@ -111,6 +114,7 @@ impl RequestRow {
             list: false,
             news: false,
             reached: 0,
+            has_read_alone: false,
             by_itself: false,
             is_inherited: false,
             repeated_at: None,
