@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group, request_in_group},
-    sites::{request_status, tag_url},
+    sites::{node_with_check_interval, request_status, tag_url},
 };
 
 /// The upload time of the first video of a tag, in milliseconds. Another one follows each minute.
@@ -158,6 +158,21 @@ async fn a_listing_that_continues_behind_its_known_videos_starts_again() {
     fixture.grow("MOVED_5", 305);
     node.restart().await.unwrap();
     until_listed(&node, id, 310).await;
+}
+
+#[tokio::test]
+async fn checks_find_new_uploads_while_a_listing_fails() {
+    let fixture = fixture().await.unwrap();
+    let (node, _dir) = node_with_check_interval(&fixture, 2).await;
+    form_group(std::slice::from_ref(&node)).await;
+    node.cli_json(&["group", "policy", GROUP, "--approve", "always"]).await.unwrap();
+    let id = request_in_group(&node, &tag_url("OUTAGE_1")).await;
+    let is_listed = async || Ok(request_status(&node, &id).await["checked_at"].is_u64());
+    node.until("the first listing has ended", is_listed).await.unwrap();
+    fixture.set_error("snapshot", Some("503"));
+    node.cli_json(&["downloads", "retry", &id]).await.unwrap();
+    fixture.grow("OUTAGE_1", 1);
+    until_listed(&node, &id, 2).await;
 }
 
 #[tokio::test]

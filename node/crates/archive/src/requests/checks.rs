@@ -199,7 +199,7 @@ impl CheckPlanner {
         let job = self.jobs.queue().get(&check_key(row))?;
         let interval = self.interval_ms(&row.id);
         let last = last_check(row, job.as_ref(), interval);
-        let mut next = next_check(row, job.as_ref(), interval);
+        let mut next = next_check(row, job.as_ref(), interval).min(row.next_at);
         let mut late = None;
         if interval > self.default_ms {
             let minutes = interval / 60_000;
@@ -255,15 +255,14 @@ fn last_check(row: &RequestRow, job: Option<&JobRow>, interval_ms: u64) -> Times
 
 /// Time of the next check by the group. The next complete listing may be earlier.
 fn next_check(row: &RequestRow, job: Option<&JobRow>, interval_ms: u64) -> Timestamp {
-    let next = match job {
+    match job {
         Some(job) if job.state == State::Waiting => job.not_before,
         // The source may be gone for good, so the pause grows with the time for which it has failed.
         Some(job) if job.state.ended() && job.state != State::Done => job
             .updated
             .plus_ms(job.updated.ms_since(job.created).min(MAX_FAILING_INTERVAL_MS).max(interval_ms)),
         _ => last_check(row, job, interval_ms).plus_ms(interval_ms),
-    };
-    next.min(row.next_at)
+    }
 }
 
 /// Time at which another member began a check that it has finished. After a failure, members do not rely on each other.

@@ -62,6 +62,8 @@ async fn start_due(
         let job: Option<JobRow> = store.get(&JOBS, list_job(&row).key.text().as_bytes())?;
         // If another member listed the source first, this node has no job for it yet.
         if job.is_some_and(|job| !job.state.ended()) {
+            // A large source takes hours, and a failing listing days. New uploads can be deleted before its end.
+            listed.extend(is_followed(&row).then_some(row));
             continue;
         }
         let tool = jobs.ytdlp_version().filter(|_| row.stand == RequestStatus::Active);
