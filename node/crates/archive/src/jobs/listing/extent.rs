@@ -27,8 +27,11 @@ impl Extent {
     /// `has_gap` is whether the listing is an attempt to find the many videos that the site counts and has not sent.
     pub(super) fn of(row: &RequestRow, n: u32, has_gap: bool) -> Self {
         let (is_full_pass, is_resumed) = (n.is_multiple_of(FULL_PASS), row.reached > 0);
+        // Every later member has to apply each repetition, so their intervals double. A gap also closes whenever a member that
+        // has it reads the whole source.
+        let is_repetition = is_full_pass && (n / FULL_PASS).is_power_of_two();
         // Members that joined a lone founder have no earlier listing, so a repeated link tells them. A retry reads too much.
-        let closes_gaps = if row.by_itself { is_full_pass } else { !is_full_pass };
+        let closes_gaps = if row.by_itself { is_repetition } else { !is_full_pass };
         Self {
             is_whole: is_full_pass || is_resumed || has_gap || is_arranged(&row.url),
             publishes_known: n == 0 || is_resumed || !row.is_list() || closes_gaps,
@@ -86,6 +89,13 @@ mod tests {
         }
         let of_a_release = RequestRow { listed_at: Timestamp::default(), ..row() };
         assert!(!Extent::of(&of_a_release, 3, false).may_stop_at(None, Timestamp(150)));
+    }
+
+    #[test]
+    fn a_year_of_daily_listings_repeats_the_known_videos_six_times() {
+        let repeating: Vec<u32> =
+            (1..=365).filter(|n| Extent::of(&row(), *n, false).publishes_known).collect();
+        assert_eq!(repeating, [10, 20, 40, 80, 160, 320]);
     }
 
     #[test]
