@@ -1,17 +1,18 @@
-//! A restore uses data that is newer than its backup, and never publishes a withdrawn video.
+//! The database and the blobs can be of different ages. The node uses the newer data, counts only the videos that it has, and never
+//! publishes a withdrawn video.
 
 use std::{fs, path::Path};
 
 use horahora_testnet::{
     cluster::{Node, fixture},
-    s3::S3,
+    s3::{self, S3},
 };
 
 use crate::support::{
     client::Browser,
-    home_nodes::{Clip, health, start, until_public},
+    home_nodes::{Clip, health, join, start, until_public},
     html::ReadHtml,
-    storage::storage_state,
+    storage::{storage_state, until_copied},
 };
 
 /// Restores the node from `dir/backup`. Its blobs move to `dir/blobs`.
@@ -20,6 +21,11 @@ async fn restore(node: &mut Node, dir: &Path) {
     fs::rename(node.data().join("blobs"), dir.join("blobs")).unwrap();
     fs::remove_dir_all(node.data()).unwrap();
     node.cli_json(&["restore", dir.join("backup").to_str().unwrap()]).await.unwrap();
+}
+
+async fn copy_blobs(node: &Node, to: &Path) {
+    let copy = tokio::process::Command::new("cp").arg("-a").arg(node.data().join("blobs")).arg(to).status();
+    assert!(copy.await.unwrap().success());
 }
 
 async fn back_up_and_withdraw(node: &Node, dir: &Path, clip: &Clip) {
@@ -67,6 +73,36 @@ async fn a_disk_that_is_put_back_brings_newer_videos_groups_and_withdrawals() {
 }
 
 #[tokio::test]
+async fn the_disk_decides_which_videos_of_other_members_are_stored() {
+    // A bucket would outlive the disk.
+    if s3::is_for_all() {
+        return;
+    }
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let mut author = start(&fixture, &dir.path().join("author"), &[]).await;
+    let mut node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let (blobs, old) = (node.data().join("blobs"), dir.path().join("old"));
+    node.stop().await.unwrap();
+    copy_blobs(&node, &old).await;
+    node.restart().await.unwrap();
+    author.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
+    join(&node, &author).await;
+    let clip = Clip::import(&author, &fixture, "Picnic", &["--group", "Family"]).await;
+    until_copied(&author, &node, &clip.path).await;
+    author.stop().await.unwrap();
+
+    // The blobs are older than the database.
+    node.stop().await.unwrap();
+    fs::remove_dir_all(&blobs).unwrap();
+    fs::rename(&old, &blobs).unwrap();
+    node.restart().await.unwrap();
+    let is_missing = async || Ok(node.get_as_admin(&clip.path).await?["held"] != "whole");
+    node.until("the missing copy does not count", is_missing).await.unwrap();
+    author.restart().await.unwrap();
+    clip.until(&node, "held", "whole").await;
+}
+
+#[tokio::test]
 #[cfg_attr(not(feature = "bucket"), ignore = "needs the feature `bucket`")]
 async fn a_bucket_brings_newer_videos_and_withdrawals() {
     let (fixture, dir, s3) =
@@ -94,8 +130,7 @@ async fn public_videos_wait_for_a_withdrawal_that_only_a_follower_knows() {
     let mut follower = start(&fixture, &dir.path().join("follower"), &["--peer", &address]).await;
     clip.until(&follower, "state", "done").await;
     let old = dir.path().join("old");
-    let copy = tokio::process::Command::new("cp").arg("-a").args([&node.data().join("blobs"), &old]).status();
-    assert!(copy.await.unwrap().success());
+    copy_blobs(&node, &old).await;
     back_up_and_withdraw(&node, dir.path(), &clip).await;
     follower
         .until("the withdrawal has arrived", async || Ok(follower.get(&clip.path).await.is_err()))

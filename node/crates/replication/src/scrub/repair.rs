@@ -1,4 +1,4 @@
-//! Repairs recorded damage, and finds the other videos that contain a lost blob.
+//! Repairs recorded damage. Finds the videos that the disk lacks at a start, and the other videos that contain a lost blob.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -24,6 +24,9 @@ const COLLECT_TIME: Duration = Duration::from_secs(1);
 pub(super) fn start(scrub: &Scrub, tasks: &Tasks) {
     let (repairing, searching) = (scrub.clone(), scrub.clone());
     tasks.keep("repair", async move {
+        if let Err(error) = find_missing_packs(&repairing.0).await {
+            tracing::error!("could not compare the stored videos with the database: {error}");
+        }
         // Only the first attempt reads the whole video. Later ones look for the missing files.
         let (mut found, mut quick) = (None, false);
         loop {
@@ -60,15 +63,38 @@ async fn repair(scrub: &Scrub, found: Option<BTreeSet<Cid>>, quick: bool) -> Res
     Ok(catalogue.damage.tidy(scrub.round()?.unwrap_or_default().repairs_since())?)
 }
 
+/// An older copy of the blob folder has the right label, and lacks all later videos. The index of the packs is in memory, so a
+/// normal start reads no file for this.
+async fn find_missing_packs(scrub: &Inner) -> Result<(), StoreError> {
+    // Read first, so that the index has the pack of a copy that has just arrived.
+    let copies = scrub.store.readable(&HOLDINGS)?;
+    let packs: BTreeSet<u64> =
+        scrub.blobs.packs().index().headers().iter().map(|header| header.id.short()).collect();
+    let mut has_lost_copy = false;
+    for (key, stored) in copies {
+        if stored.is_whole()
+            && stored.pack.is_some_and(|(pack, _)| !packs.contains(&pack))
+            && let Ok(manifest) = Cid::from_bytes(&key)
+        {
+            has_lost_copy |= scrub.catalogue.damage.recount(&manifest).await?;
+        }
+    }
+    // Such a folder also lacks the later revisions of the videos that it has.
+    if has_lost_copy { recount_affected(scrub, &BTreeSet::new()).await } else { Ok(()) }
+}
+
 /// Counts every copy again that contains one of the queued blobs.
-async fn trace(Inner { catalogue, store, blobs, .. }: &Inner) -> Result<(), StoreError> {
+async fn trace(scrub: &Inner) -> Result<(), StoreError> {
     let mut lost = BTreeSet::new();
-    for cid in blobs.findings().take() {
-        lost.extend(confirm_loss(blobs, cid).await.then_some(cid));
+    for cid in scrub.blobs.findings().take() {
+        lost.extend(confirm_loss(&scrub.blobs, cid).await.then_some(cid));
     }
-    if lost.is_empty() {
-        return Ok(());
-    }
+    if lost.is_empty() { Ok(()) } else { recount_affected(scrub, &lost).await }
+}
+
+/// Counts every copy again that has lost its manifest, or contains a `lost` blob.
+async fn recount_affected(scrub: &Inner, lost: &BTreeSet<Cid>) -> Result<(), StoreError> {
+    let Inner { catalogue, store, blobs, .. } = scrub;
     for (key, stored) in store.readable(&HOLDINGS)? {
         let Some(manifest) = Cid::from_bytes(&key).ok().filter(|_| stored.blobs > 0) else { continue };
         let is_affected = match blobs.read_verified(manifest).await {
