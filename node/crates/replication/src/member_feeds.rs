@@ -80,12 +80,24 @@ async fn update(
     Ok(heads)
 }
 
-/// Applies the stored entries that the database lacks. Each is verified like one from the network.
+/// Applies the stored entries that the database lacks, and returns whether there may have been any. Each is verified like one from
+/// the network. Call it before [`keep_current`], which replaces the file.
 #[boxed]
-pub async fn restore(catalogue: &Catalogue, feeds: &Feeds) -> Result<()> {
-    // The entries of one feed admit the writer of another.
-    while restore_once(catalogue, feeds).await? {}
-    Ok(())
+pub async fn restore(catalogue: &Catalogue, feeds: &Feeds) -> bool {
+    let mut has_new = false;
+    loop {
+        match restore_once(catalogue, feeds).await {
+            // The entries of one feed admit the writer of another.
+            Ok(true) => has_new = true,
+            Ok(false) => return has_new,
+            Err(error) => {
+                tracing::warn!(
+                    "could not restore all videos of other members; they return when a member connects: {error}"
+                );
+                return true;
+            }
+        }
+    }
 }
 
 /// Returns whether there were new entries.

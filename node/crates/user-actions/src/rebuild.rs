@@ -161,11 +161,7 @@ pub(crate) async fn rebuild_with(dir: &Path, bucket: Option<Bucket>, adapt: Adap
     for group in &others.groups {
         group.restore(&feeds).await?;
     }
-    if let Err(error) = member_feeds::restore(&catalogue, &feeds).await {
-        tracing::warn!(
-            "could not restore all videos of other members; they return when a member connects: {error}"
-        );
-    }
+    member_feeds::restore(&catalogue, &feeds).await;
     if let Some(old) = &old
         && let Err(error) = local::copy_imports(old, &store)
     {

@@ -87,9 +87,19 @@ async fn the_disk_decides_which_videos_of_other_members_are_stored() {
     node.restart().await.unwrap();
     author.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     join(&node, &author).await;
+    node.cli_json(&["backup", dir.path().join("backup").to_str().unwrap()]).await.unwrap();
     let clip = Clip::import(&author, &fixture, "Picnic", &["--group", "Family"]).await;
     until_copied(&author, &node, &clip.path).await;
+    let (feeds, manifest) = (blobs.join(format!("feeds-{}", node.id().await.unwrap())), clip.cid.to_bytes());
+    let is_recorded = async || Ok(fs::read(&feeds)?.windows(manifest.len()).any(|bytes| bytes == manifest));
+    node.until("the blob folder has the author's last entry", is_recorded).await.unwrap();
     author.stop().await.unwrap();
+
+    // The blobs are newer than the database.
+    restore(&mut node, dir.path()).await;
+    fs::rename(dir.path().join("blobs"), &blobs).unwrap();
+    node.restart().await.unwrap();
+    assert_eq!(storage_state(&node, &clip.path).await, "whole");
 
     // The blobs are older than the database.
     node.stop().await.unwrap();

@@ -5,7 +5,11 @@ use std::{fs, path::Path, sync::Arc};
 use anyhow::Result;
 use horahora_ledger::{catalogue::Catalogue, feeds::Feeds, keeping, lending};
 use horahora_protocol::{Cid, NodeId, NodeKey, group::GroupId};
-use horahora_replication::backup::{OLDER_DATABASE, OLDER_DATABASE_KEY};
+use horahora_replication::{
+    backup::{OLDER_DATABASE, OLDER_DATABASE_KEY},
+    member_feeds,
+    others_data::OthersData,
+};
 use horahora_storage::{
     blobs::{BlobError, Blobs},
     db::{Batch, RESTORED, RESTORED_KEY, Store},
@@ -18,7 +22,7 @@ use super::{count, found::FoundFeeds};
 /// Time after a restore in which each start looks for the blobs of missing videos. This reads every folder.
 const SEARCH_MS: u64 = 30 * clock::DAY_MS;
 
-/// Applies this node's entries that only the blobs have, and counts the stored videos. Does nothing at a normal start.
+/// Applies the entries that only the blob folder has, and counts the stored videos. Does nothing at a normal start.
 ///
 /// # Errors
 /// When the disk or the database fails.
@@ -45,15 +49,25 @@ pub async fn catch_up(dir: &Path, store: &Store, blobs: &Blobs, key: &Arc<NodeKe
         fs::remove_dir_all(dir.join("search"))?;
     }
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), key).await?;
-    let applied = found.apply(&Feeds::open(Arc::clone(key), catalogue.clone(), "").await?).await?;
+    let feeds = Feeds::open(Arc::clone(key), catalogue.clone(), "").await?;
+    let applied = found.apply(&feeds).await?;
     found.mark_left_groups(&catalogue)?;
     count(store, blobs, &catalogue).await?;
+    // This follows the count, because a withdrawal spares only a copy that counts as stored.
+    let has_newer_feeds = member_feeds::restore(&catalogue, &feeds).await;
+    if has_newer_feeds {
+        let others = OthersData::find(&catalogue, None);
+        for copy in &others.copies {
+            copy.restore(&catalogue).await?;
+        }
+        count(store, blobs, &catalogue).await?;
+    }
     tracing::info!(
         entries = applied.entries,
         unusable = applied.lost,
         "added the newer entries in the stored data"
     );
-    if applied.entries > 0 {
+    if applied.entries > 0 || has_newer_feeds {
         catalogue.public_pause.begin_once(key)?;
     }
     for (group, manifest) in catalogue.public_pause.awaited().groups {
