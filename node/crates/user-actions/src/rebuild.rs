@@ -155,8 +155,7 @@ pub(crate) async fn rebuild_with(dir: &Path, bucket: Option<Bucket>, adapt: Adap
     unknown.retain(|group| !found.geneses.contains_key(group));
     unknown.dedup();
     let applied = found.apply(&feeds).await?;
-    let mut rebuilt =
-        Rebuilt { groups, unknown, entries: applied.entries, lost: applied.lost, ..Rebuilt::default() };
+    let mut rebuilt = Rebuilt { groups, unknown, entries: applied.entries, ..Rebuilt::default() };
     let others = OthersData::find(&catalogue, old.as_ref());
     for group in &others.groups {
         group.restore(&feeds).await?;
@@ -182,6 +181,7 @@ pub(crate) async fn rebuild_with(dir: &Path, bucket: Option<Bucket>, adapt: Adap
     // The blobs may be an older copy, or lack their last entries.
     OutOfDate::begin_after_rebuild(&store, &key)?;
     rebuilt.videos = count(&store, &blobs, &catalogue).await?;
+    rebuilt.lost = found.count_unapplied(&feeds)?;
     rebuilt.damaged_decisions = LogGaps::read(&store)?.batches;
     rebuilt.unplaced = note_unplaced(&found, &catalogue).await?;
     store.durable().await?;

@@ -136,6 +136,16 @@ impl FoundFeeds {
         Ok(applied)
     }
 
+    /// Number of this node's found entries that no source could apply.
+    pub(super) fn count_unapplied(&self, feeds: &Feeds) -> Result<usize, StoreError> {
+        let mut count = 0;
+        for feed in self.feeds_of(feeds.me()) {
+            let next = feeds.head(&feed)?.map_or(0, |head| head.seq + 1);
+            count += self.feeds[&feed].range(next..).count();
+        }
+        Ok(count)
+    }
+
     /// Marks the groups that this node has left, after [`Self::apply`]. The backup at other members has only this mark.
     pub(super) fn mark_left_groups(&self, catalogue: &Catalogue) -> Result<(), StoreError> {
         let (store, me) = (&catalogue.store, catalogue.me());
