@@ -186,7 +186,9 @@ pub(crate) async fn record_videos(audience: &Audience, ingest: &Ingest) -> Resul
                 && !catalogue.is_public(&video)?
                 && ingest.has_login(&video.url);
             let is_personal = is_restricted(&info) || may_need_login;
-            let mut tx = Transaction::begin(store);
+            // This guess must not outrank the record that a restore finds later.
+            let derived = store.derived();
+            let mut tx = Transaction::begin(&derived);
             audience.records().change(&video.id, &mut tx, |facts| facts.is_personal |= is_personal)?;
             tx.commit()?;
         }
