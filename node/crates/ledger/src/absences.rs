@@ -31,6 +31,7 @@ struct Uptime {
 
 #[derive(Debug, Default, Clone, Copy, Serialize, Deserialize)]
 struct Member {
+    /// The latest time at which it was connected to this node, or signed a report for another member.
     last_connected: Timestamp,
     /// The time at which another member reported a longer absence, and that absence in milliseconds.
     report: Option<(Timestamp, u64)>,
@@ -85,6 +86,12 @@ impl Absences {
         members.entry(node).or_default().add_report(seen, offline_ms, uptime);
     }
 
+    /// Records the time at which a member signed a report that another one has passed on.
+    pub fn note_signed(&self, node: NodeId, at: Timestamp) {
+        let State { uptime, members } = &mut *self.current();
+        members.entry(node).or_default().note_signed(at, uptime);
+    }
+
     /// Records that this node runs, and which of the other members are connected. The record is written with the next change of
     /// the database, so that it does not wake the disk.
     pub fn record(&self, members: &[NodeId], connected: &[NodeId]) {
@@ -132,6 +139,13 @@ impl Member {
         }
     }
 
+    fn note_signed(&mut self, at: Timestamp, uptime: &Uptime) {
+        // Members pass a report from the future back and forth, so it would keep its signer online for ever.
+        if at <= uptime.now {
+            self.last_connected = self.last_connected.max(at);
+        }
+    }
+
     fn add_report(&mut self, seen: Timestamp, offline_ms: u64, uptime: &Uptime) {
         // A member that has missed this node's last connection may just be unable to reach the other one.
         let max_ms = uptime.now.ms_since(seen.max(self.last_connected)) + MAX_GAP_MS;
@@ -165,6 +179,16 @@ mod tests {
             (vec![1, 9_000, 1, 2, 3], 0, 3),
         ] {
             assert_eq!(running_at(hours).ms_since(Timestamp(since * HOUR_MS)), expected * HOUR_MS);
+        }
+    }
+
+    #[test]
+    fn a_signed_report_ends_an_absence_unless_it_is_from_the_future() {
+        let uptime = running_at(1..=100);
+        for (signed, expected) in [(5, 90), (98, 2), (101, 90)] {
+            let mut member = Member { last_connected: Timestamp(10 * HOUR_MS), report: None };
+            member.note_signed(Timestamp(signed * HOUR_MS), &uptime);
+            assert_eq!(member.offline_ms(Timestamp(0), &uptime), expected * HOUR_MS, "{signed}");
         }
     }
 

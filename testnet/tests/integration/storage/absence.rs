@@ -175,6 +175,17 @@ async fn a_member_is_missed_after_three_days_in_which_another_one_ran() {
     clock::set(cellar.data(), 17 * DAY_S + HOUR_S).unwrap();
     cellar.restart().await.unwrap();
     until_text(&cellar, "/api/v1/health", "Offline for more than three days: attic.").await;
+
+    // The absence also ends for a node that is off during the visit.
+    cellar.stop().await.unwrap();
+    clock::set(attic.data(), 17 * DAY_S + HOUR_S).unwrap();
+    attic.restart().await.unwrap();
+    until_value(&barn, "/api/v1/node", "/connected", json!(1)).await;
+    import(&attic, &["sm2"], Some(GROUP)).await;
+    until_value(&barn, "/api/v1/videos/niconico%3Asm2", "/safety", json!("too-few")).await;
+    attic.stop().await.unwrap();
+    cellar.restart().await.unwrap();
+    until_value(&cellar, VIDEO, "/safety", json!("too-few")).await;
 }
 
 #[tokio::test]

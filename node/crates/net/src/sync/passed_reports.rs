@@ -1,5 +1,5 @@
 //! Gets the reports of offline members from those that are online. A member that was off would otherwise count a copy that
-//! was given up meanwhile.
+//! was given up meanwhile, and would miss a member that is online only at other times.
 
 use std::future::ready;
 
@@ -67,6 +67,7 @@ async fn pull(sync: &FeedSync, member: NodeId, group: GroupId, node: NodeId) -> 
             Ok(holdings) => holdings,
             Err(offence) => return refuse(sync, &member, offence).await,
         };
+        deps.catalogue.absences.note_signed(node, holdings.at);
         // Two members on one disk must not count as two copies. Only the node itself can shorten its list.
         let mut all_neighbours = copies.stores.reported_by(&node);
         all_neighbours.extend(neighbours);
