@@ -519,9 +519,9 @@ impl Census<'_> {
         let is_known = |node: &NodeId| {
             has_report(node) && version.groups.iter().any(|group| catalogue.groups().counts(group, node))
         };
-        if version.groups.iter().any(|group| self.joined.contains(group))
-            && (is_here || holders.iter().any(is_known))
-        {
+        let is_joined = version.groups.iter().any(|group| self.joined.contains(group));
+        // A follower gets no passed reports, so only its own copy makes it doubt the author. Captures without groups have no reports.
+        if (is_here && !version.groups.is_empty()) || (is_joined && holders.iter().any(is_known)) {
             holders.retain(has_report);
         }
         holders

@@ -312,6 +312,20 @@ async fn volunteered_copies_and_leftovers_outlast_a_rebuild_without_their_source
 }
 
 #[tokio::test]
+async fn a_volunteer_does_not_count_an_author_that_it_has_never_met() {
+    let fixture = fixture().await.unwrap();
+    let (source, mut author) = source_with_one_holder(&fixture).await;
+    source.cli_json(&["group", "policy", "Source", "--copies", "1"]).await.unwrap();
+    until_stored(&source, FIRST).await;
+    author.stop().await.unwrap();
+    let node = home_node(&fixture, "volunteer").await;
+    node.cli_json(&["group", "follow", &link_of(&source, "Source").await, "--keep", "1GB"]).await.unwrap();
+    until_stored(&node, FIRST).await;
+    let has_two = async || Ok(node.get_as_admin(FIRST).await?["plan"]["copies"] == 2);
+    node.until("only the copies of the volunteer and the source count", has_two).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_copy_that_a_rebuild_cannot_place_is_not_collected() {
     let fixture = fixture().await.unwrap();
     let (mut source, mut node) = source_and_volunteer(&fixture).await;
