@@ -7,6 +7,7 @@
 pub use horahora_plan::mirror as rules;
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
+    copying::Scope,
     group::{GroupId, Role},
     group_mirror::{Adoption, Start, Terms},
 };
@@ -14,6 +15,7 @@ use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{ApprovalHold, CAPTURES, CaptureRow, Code, JobKey, JobRow, State, VideoRow},
 };
+use horahora_system::text::fold;
 
 use crate::{
     apply::requests,
@@ -47,6 +49,21 @@ pub struct Mirror {
     pub start: Start,
     /// Time of the entry that started it.
     pub started: Timestamp,
+}
+
+impl Mirror {
+    /// Whether the mirror's tags and creators include a video. A tag matches in all its spellings, as in searches and blocks.
+    #[must_use]
+    pub fn includes(&self, video: &VideoRow) -> bool {
+        let matches = |scope: &Scope| match scope {
+            Scope::Tag(tag) => {
+                let tag = fold(tag);
+                video.tags.iter().any(|one| fold(one) == tag)
+            }
+            other => other.has(video.about(0)),
+        };
+        self.start.scopes.is_empty() || self.start.scopes.iter().any(matches)
+    }
 }
 
 /// The mirrors that fill a group.

@@ -49,7 +49,7 @@ async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
     browser.form(&form, &[&fields[..], &[("budget", "2 GB")]].concat()).await;
     assert_eq!(admin.cli_json(&["group", "budget", "Mirror"]).await.unwrap()["budget"], 2_000_000_000_u64);
     until_mirrored(&admin, "Mirror", 1).await;
-    import(&source, "Source", &[("sm3", "Later", &["音MAD"])]).await;
+    import(&source, "Source", &[("sm3", "Later", &["音ＭＡＤ"])]).await;
     for node in [&admin, &member] {
         until_mirrored(node, "Mirror", 2).await;
         until_stored(node, TAGGED).await;

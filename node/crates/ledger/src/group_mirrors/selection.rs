@@ -47,8 +47,8 @@ pub struct Candidate {
 
 /// The state of a video in a mirror.
 pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Result<Selection, StoreError> {
-    let (source, scopes) = (&mirror.start.source, &mirror.start.scopes);
-    if !scopes.is_empty() && !scopes.iter().any(|scope| scope.has(video.about(0))) {
+    let source = &mirror.start.source;
+    if !mirror.includes(video) {
         return Ok(Selection::Outside);
     }
     let mut offered = Vec::new();

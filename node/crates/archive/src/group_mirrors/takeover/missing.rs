@@ -100,8 +100,7 @@ fn lacking(deps: &Deps, mirror: &Mirror, id: &VideoId) -> Result<Lacking, StoreE
         request.stand == RequestStatus::Removed
             || local.as_ref().is_some_and(|video| video.requests.contains(&request.id))
     });
-    let scopes = &mirror.start.scopes;
-    let is_included = scopes.is_empty() || scopes.iter().any(|scope| scope.has(described.about(0)));
+    let is_included = mirror.includes(&described);
     // Any member of the source can have written the link.
     let has_site_link = has_public_original(id, &details.url) && check_link(&details.url).is_ok();
     let to_request = (!is_settled && is_included && has_site_link).then_some(*details);

@@ -7,7 +7,7 @@ use horahora_protocol::{
     copying::Scope,
     moderation::Measure,
 };
-use horahora_system::{clock::DAY_MS, secrets::has_secret, source_url::check_link};
+use horahora_system::{clock::DAY_MS, secrets::has_secret, source_url::check_link, text::fold};
 use url::{Url, form_urlencoded};
 
 /// Time without entries after which a source counts as silent. A group with a subscription lists it at least every eight days.
@@ -67,9 +67,8 @@ fn names_tag(url: &Url, tag: &str) -> bool {
     let segments: Vec<_> = url.path_segments().into_iter().flatten().map(decode).collect();
     let mut pairs =
         segments.iter().cloned().zip(segments.iter().skip(1).cloned()).chain(url.query_pairs().into_owned());
-    pairs.any(|(name, value)| {
-        ["tag", "tags", "hashtag"].contains(&name.as_str()) && value.to_lowercase() == tag.to_lowercase()
-    })
+    pairs
+        .any(|(name, value)| ["tag", "tags", "hashtag"].contains(&name.as_str()) && fold(&value) == fold(tag))
 }
 
 #[cfg(test)]
@@ -86,6 +85,7 @@ mod tests {
         for (link, expected) in [
             ("https://www.nicovideo.jp/tag/%E9%9F%B3MAD?sort=f", None),
             ("https://example.org/list?tag=音MAD", None),
+            ("https://www.nicovideo.jp/tag/音ＭＡＤ", None),
             ("https://sp.nicovideo.jp/user/12", None),
             ("https://www.nicovideo.jp/search/音MAD", outside),
             ("https://www.nicovideo.jp/tag/音MAD2", outside),
