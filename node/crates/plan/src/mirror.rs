@@ -3,6 +3,9 @@
 use horahora_protocol::Timestamp;
 use serde::{Deserialize, Serialize};
 
+/// Number of failed attempts after which a mirror takes another version of a video. Their growing pauses add up to three days.
+const ATTEMPTS_PER_VERSION: u32 = 18;
+
 /// An entry that starts or ends a mirror or a consent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Decision {
@@ -87,6 +90,13 @@ pub fn fate(facts: FateFacts) -> Fate {
     }
 }
 
+/// Whether a mirror may copy anything but the latest revision of the shown capture. The same files lose nothing. Another
+/// version stays for good, so it must not replace one whose holders are only off for the night.
+#[must_use]
+pub fn may_substitute(has_same_files: bool, failed_attempts: u32) -> bool {
+    failed_attempts >= if has_same_files { 1 } else { ATTEMPTS_PER_VERSION }
+}
+
 /// Whether a copy stays on its node after the end of its mirror. One from a private source would be beyond the reach of take-backs.
 #[must_use]
 pub fn outlasts_end(is_from_private: bool, is_in_use: bool) -> bool {
@@ -135,6 +145,13 @@ mod tests {
             assert_eq!(end_after(&history(steps), Timestamp(1)), end, "{steps:?}");
         }
         assert_eq!(end_after(&history(&[(Allow, true), (End, true), (Allow, true)]), Timestamp(3)), None);
+    }
+
+    #[test]
+    fn another_version_is_copied_much_later_than_an_earlier_revision() {
+        assert!(!may_substitute(true, 0) && may_substitute(true, 1));
+        assert!(!may_substitute(false, ATTEMPTS_PER_VERSION - 1));
+        assert!(may_substitute(false, ATTEMPTS_PER_VERSION));
     }
 
     #[test]

@@ -131,6 +131,35 @@ async fn recover_earlier_revision(is_direct: bool) {
 }
 
 #[tokio::test]
+async fn a_mirror_copies_an_earlier_revision_if_the_latest_has_vanished_with_its_author() {
+    let fixture = fixture().await.unwrap();
+    let source = founder(&fixture, "Source", &["--public"]).await;
+    let (mut author, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    source.cli_json(&["group", "budget", "Source", "--set", "0"]).await.unwrap();
+    join(&author, &source, "Source").await;
+    let link = "https://www.nicovideo.jp/watch/sm9";
+    author.cli_json(&["archive", link, "--group", "Source", "--wait"]).await.unwrap();
+    until_idle(&author).await.unwrap();
+    source.cli_json(&["group", "budget", "Source", "--set", "1GB"]).await.unwrap();
+    crate::support::storage::until_copied(&author, &source, DOWNLOAD).await;
+    until_idle(&source).await.unwrap();
+
+    source.cli_json(&["pause", "2"]).await.unwrap();
+    fixture.remake("sm9");
+    author.post(&format!("{DOWNLOAD}/look"), &json!({})).await.unwrap().error_for_status().unwrap();
+    // Opening the video would fetch its new manifest.
+    let is_renamed = async || Ok(source.get_as_admin("/api/v1/videos").await?.to_string().contains('改'));
+    source.until("the source knows the new revision", is_renamed).await.unwrap();
+    author.stop().await.unwrap();
+    source.cli_json(&["resume"]).await.unwrap();
+
+    let mirror = founder(&fixture, "Mirror", &["--public"]).await;
+    start_mirror(&mirror, "Mirror", &source, "Source").await;
+    until_mirrored(&mirror, "Mirror", 1).await;
+}
+
+#[tokio::test]
 async fn an_admin_accepts_a_copy_that_no_manifest_verifies() {
     let fixture = fixture().await.unwrap();
     let (source, mut holder) = source_with_one_holder(&fixture).await;

@@ -181,7 +181,7 @@ fn remove_finished_jobs(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Res
             State::Running => false,
             State::Done => true,
             state if state.ended() && clock::now().ms_since(job.updated) > RETRY_MS => true,
-            _ => !writable.contains(&group) || needed_by(&deps.catalogue, &group, video)?.is_none(),
+            _ => !writable.contains(&group) || needed_by(&deps.catalogue, &group, video)?.is_empty(),
         };
         if is_over { remove_job(deps, job.key.text().as_bytes(), video) } else { Ok(()) }
     };

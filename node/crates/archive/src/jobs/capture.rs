@@ -12,7 +12,7 @@ use super::{
     archiver::Archiver,
     availability::Availability,
     deleted::deleted_here,
-    group_mirror::needed_by,
+    group_mirror::next_to_copy,
     imports::ImportJobs,
     local::car_copies::end_car_copy,
     local_io,
@@ -56,7 +56,8 @@ impl CaptureJob {
             return Err(deleted_here());
         }
         if let Some(group) = group_mirrors::group_of_job(job) {
-            let Some(needed) = needed_by(&self.deps.catalogue, &group, video)? else { return Ok(()) };
+            let needed = next_to_copy(&self.deps, &self.availability, &group, video, job.attempts).await?;
+            let Some(needed) = needed else { return Ok(()) };
             return self
                 .peer_copier
                 .copy_from_peer(video, job, needed.author, needed.manifest, Trust::Trusted)

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use horahora_ledger::{
-    catalogue::{Catalogue, Transaction},
+    catalogue::{Catalogue, Transaction, is_excerpt},
     feeds::FeedsError,
     group_mirrors::{
         self, index,
         rows::{self, ADOPTIONS, AdoptionRow, REVISIONS},
+        rules::may_substitute,
         selection::{Candidate, Selection, original_of, select},
     },
 };
@@ -22,9 +23,11 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::{Code, Failure, JobRow},
 };
+use horahora_system::boxed;
 
 use super::{
     Deps,
+    availability::Availability,
     fetch_blobs::{BlobFetcher, failure},
     files::last_manifest,
     local_io,
@@ -36,19 +39,60 @@ use super::{
 };
 use crate::audience::Occasion;
 
-/// The capture that a mirror of this group has to copy for a video.
+/// Number of a capture's latest revisions that are tried, because an author can publish any number.
+const MAX_TRIED_REVISIONS: usize = 16;
+
+/// The captures of which a mirror of this group has to copy one for a video, the preferred one first.
 pub(crate) fn needed_by(
     catalogue: &Catalogue,
     group: &GroupId,
     video: &VideoId,
-) -> Result<Option<Candidate>, StoreError> {
-    let Some(video) = catalogue.video(video)? else { return Ok(None) };
+) -> Result<Vec<Candidate>, StoreError> {
+    let mut needed = Vec::new();
+    let Some(video) = catalogue.video(video)? else { return Ok(needed) };
     for mirror in group_mirrors::active(catalogue, group)? {
-        if let Selection::Needed(candidate) = select(catalogue, &mirror, &video)? {
-            return Ok(Some(*candidate));
+        if let Selection::Needed(candidates) = select(catalogue, &mirror, &video)? {
+            needed.extend(candidates);
         }
     }
-    Ok(None)
+    Ok(needed)
+}
+
+/// The capture and the revision that the job of a mirror copies now. The preferred ones may have vanished with their author.
+#[boxed]
+pub(super) async fn next_to_copy(
+    deps: &Deps,
+    availability: &Availability,
+    group: &GroupId,
+    video: &VideoId,
+    failed_attempts: u32,
+) -> Result<Option<Candidate>, StoreError> {
+    let catalogue = &deps.catalogue;
+    let needed = needed_by(catalogue, group, video)?;
+    let (Some(first), Some(row)) = (needed.first().copied(), catalogue.video(video)?) else {
+        return Ok(None);
+    };
+    let versions = catalogue.captures.all_versions(&row)?;
+    let preferred_ms =
+        versions.iter().find(|one| one.has(&first.terms.copied)).map_or(0, |one| one.duration_ms);
+    for candidate in needed {
+        let Some(version) = versions.iter().find(|one| one.has(&candidate.terms.copied)) else { continue };
+        let has_source = catalogue.holdings.is_stored(version)?
+            || catalogue.reported_holders(version).iter().any(|node| deps.fetch.is_connected(node));
+        if !has_source
+            || !may_substitute(version.has(&first.terms.copied), failed_attempts)
+            || is_excerpt(version.duration_ms, preferred_ms)
+        {
+            continue;
+        }
+        let revisions = catalogue.captures.revisions(&candidate.terms.copied)?;
+        for manifest in revisions.into_iter().rev().take(MAX_TRIED_REVISIONS) {
+            if availability.is_available(manifest).await? {
+                return Ok(Some(Candidate { manifest, ..candidate }));
+            }
+        }
+    }
+    Ok(Some(first))
 }
 
 /// Announces that a new capture is a copy, so that a take-back of its original reaches it. `theirs` has the address `copied`.
@@ -63,8 +107,8 @@ pub(super) async fn announce_copy(
     if let Some(group) = group_mirrors::group_of_job(job) {
         index::catch_up(&deps.feeds, catalogue).await?;
         let made = catalogue.captures.manifest(&copied)?.map(|made| made.capture);
-        let needed =
-            needed_by(catalogue, &group, &theirs.video)?.filter(|one| Some(one.terms.copied) == made);
+        let needed = needed_by(catalogue, &group, &theirs.video)?;
+        let needed = needed.into_iter().find(|one| Some(one.terms.copied) == made);
         let Some(Candidate { original, terms, .. }) = needed else { return Ok(false) };
         deps.store.put(&REVISIONS, &rows::revision_key(&capture), &copied)?;
         let adoption = Adoption { capture, original, terms: Some(terms) };

@@ -1,4 +1,4 @@
-//! Decides whether a mirror needs a video, and which capture of its source it copies.
+//! Decides whether a mirror needs a video, and which captures of its source it may copy.
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
@@ -32,13 +32,14 @@ pub enum Selection {
     Present,
     /// One of the two groups, or the author, does not allow the copy.
     Withheld,
-    Needed(Box<Candidate>),
+    /// The captures that may be copied, the shown one first; never empty.
+    Needed(Vec<Candidate>),
 }
 
 /// A capture that a mirror may copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Candidate {
-    /// Its latest manifest.
+    /// The revision to copy. [`select`] names the latest one.
     pub manifest: Cid,
     pub author: NodeId,
     pub original: Original,
@@ -84,6 +85,7 @@ pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Resul
     // A mirror keeps the first version that it copies, so it waits until it may have the newest.
     let lineage = catalogue.captures.file_versions().lineage(video, &Batch::default())?;
     offered.retain(|(capture, ..)| !is_rejected && !lineage.is_replaced(capture));
+    let mut candidates = Vec::new();
     for (capture, manifest, row) in offered {
         let author = row.by.unwrap_or(catalogue.me());
         if !is_held(catalogue, source, &capture)?
@@ -92,10 +94,10 @@ pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Resul
             && !would_return(catalogue, mirror, video, &original)?
             && let Some(terms) = terms(catalogue, mirror, capture, author)?
         {
-            return Ok(Selection::Needed(Box::new(Candidate { manifest, author, original, terms })));
+            candidates.push(Candidate { manifest, author, original, terms });
         }
     }
-    Ok(Selection::Withheld)
+    Ok(if candidates.is_empty() { Selection::Withheld } else { Selection::Needed(candidates) })
 }
 
 /// The first capture of the chain of copies that ends with this capture of `group`. `None` if it must not be copied further.

@@ -96,7 +96,9 @@ impl PeerCopier {
             _ => None,
         };
         let Some(group) = group else { return Ok(false) };
-        let Some(needed) = needed_by(catalogue, &group, video)? else { return Ok(announced()?.is_some()) };
+        let Some(needed) = needed_by(catalogue, &group, video)?.first().copied() else {
+            return Ok(announced()?.is_some());
+        };
         let as_mirror = JobRow { url: group_mirrors::job_link(&group), ..job.clone() };
         match self.copy_from_peer(video, &as_mirror, needed.author, needed.manifest, Trust::Trusted).await {
             Ok(()) => Ok(true),
