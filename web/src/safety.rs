@@ -40,6 +40,8 @@ pub struct SafetyRow {
     pub find: Option<String>,
     /// A button for this video alone.
     pub action: Option<Action>,
+    /// The question that the button asks first.
+    pub question: Option<String>,
 }
 
 /// A video that waits for an admin of its group.

@@ -143,6 +143,8 @@ pub struct WatchPage {
 pub struct VersionNote {
     pub is_warning: bool,
     pub lines: Vec<String>,
+    /// The button that deletes the members' copies of an older version, and its question.
+    pub take_back: Option<(crate::Action, String)>,
     pub actions: Vec<crate::Action>,
 }
 

@@ -127,7 +127,7 @@ fn new_version(
     actions.extend(older.map(|older| action(video, older, "separate", tr("versions-separate"))));
     let is_open = version.state == VersionState::Unconfirmed;
     actions.extend(is_open.then(|| action(video, version, "limit", tr("versions-limit"))));
-    VersionNote { is_warning: is_open, lines, actions }
+    VersionNote { is_warning: is_open, lines, take_back: None, actions }
 }
 
 fn older_version(
@@ -136,21 +136,26 @@ fn older_version(
     version: &OwnVersion,
     list: &VersionList,
 ) -> VersionNote {
-    let older = tr("versions-older")
-        .with("date", date(version.imported_at.0))
-        .with("length", duration(version.duration_ms))
-        .with("groups", file_versions.group_names(&version.groups).join(", "));
-    let mut lines = vec![older.into()];
+    let describe = |text: Text| -> String {
+        text.with("date", date(version.imported_at.0))
+            .with("length", duration(version.duration_ms))
+            .with("groups", file_versions.group_names(&version.groups).join(", "))
+            .into()
+    };
+    let mut lines = vec![describe(tr("versions-older"))];
+    let mut question = vec![describe(tr("question-older-version"))];
     let mut take_back = action(video, version, "take-back", tr("versions-take-back"));
     if !list.is_safe {
         lines.push(tr("versions-not-safe").into());
+        question.push(tr("versions-not-safe").into());
         take_back.label = tr("versions-take-back-anyway").into();
         take_back.fields.push(("force", "true".to_owned()));
     }
     let is_confirmed = list.versions.first().is_some_and(|newest| newest.state == VersionState::Current);
     let separate = (version.can_separate && is_confirmed)
         .then(|| action(video, version, "separate", tr("versions-separate")));
-    VersionNote { is_warning: false, lines, actions: [take_back].into_iter().chain(separate).collect() }
+    let take_back = Some((take_back, question.join(" ")));
+    VersionNote { is_warning: false, lines, take_back, actions: separate.into_iter().collect() }
 }
 
 fn action(video: &VisibleVideo, version: &OwnVersion, action: &str, label: Text) -> Action {

@@ -389,6 +389,7 @@ async fn leftovers(services: &SafetyList, visit: &Visit, selection: &Selection) 
         copies: bytes(video).map(size).unwrap_or_default(),
         find: None,
         action: action(&Remedy::KeepHere, ("video", video.id.to_string())),
+        question: None,
     };
     show(horahora_web::safety(&SafetyPage {
         frame: page_frame(&services.frames, &visit.headers),
@@ -413,7 +414,15 @@ fn rows(services: &SafetyList, viewer: Viewer, videos: &[VisibleVideo]) -> Resul
         let give_up = Action { label: tr("safety-give-up").into(), href: "/safety".to_owned(), fields };
         let action = (is_lost && viewer.is(Rank::Admin)).then_some(give_up);
         let find = action.is_some().then(|| find_path(&video.id));
-        rows.push(SafetyRow { title: video.title.clone(), href: watch_path(video), copies, find, action });
+        let question = Some(tr("question-give-up").with("title", &video.title).into());
+        rows.push(SafetyRow {
+            title: video.title.clone(),
+            href: watch_path(video),
+            copies,
+            find,
+            action,
+            question,
+        });
     }
     Ok(rows)
 }

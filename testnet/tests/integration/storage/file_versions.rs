@@ -164,6 +164,8 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
     }
 
     let page = format!("/watch/{}", clip.id);
+    let html = admin.get(&page).await.html().await;
+    assert!(html.contains("data-question=\"The members of Family delete"), "{html}");
     assert!(admin.get(&page).await.html().await.contains("Confirm the new version"));
     let form = [("version", list["versions"][0]["id"].as_str().unwrap()), ("action", "confirm")];
     admin.form(&format!("{page}/versions"), &form).await;

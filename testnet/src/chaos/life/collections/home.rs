@@ -160,7 +160,8 @@ impl Home {
         for _ in 1..clip.version {
             if let Ok(form) = self.open(&watch_path(video)).await?.button(&["/versions", "action=take-back"])
             {
-                self.browser.click(&self.node, &form).await?;
+                let question = self.browser.click(&self.node, &form).await?;
+                self.browser.click(&self.node, &question.button(&["/versions"])?).await?;
             }
         }
         Ok(())
