@@ -20,6 +20,7 @@ import { progress } from "./player/progress";
 import { hurry } from "./player/script";
 import { startSeek } from "./player/seek";
 import { startSession } from "./player/session";
+import { PAGE_HEADERS } from "./words";
 
 const VIEW_S = 10;
 
@@ -104,7 +105,7 @@ function startViews(player: Player, href: string | undefined): void {
     if (watched < Math.min(VIEW_S, player.duration / 3)) return;
     player.video.removeEventListener("timeupdate", count);
     // An error here does not matter to the viewer.
-    fetch(href, { method: "POST", headers: { "content-type": "application/json" }, body: "{}" }).catch(() => undefined);
+    fetch(href, { method: "POST", headers: { "content-type": "application/json", ...PAGE_HEADERS }, body: "{}" }).catch(() => undefined);
   };
   player.video.addEventListener("timeupdate", count);
 }

@@ -1,6 +1,8 @@
 // The viewer's playback positions and the list "Watch later". Positions belong to the account. Without one, the browser keeps
 // them until the next login. A position that an account could not receive waits in the browser for that account only.
 
+import { PAGE_HEADERS } from "../words";
+
 const REPORT_MS = 5_000;
 /** Positions before this one count as the beginning. In short videos it is a twentieth of the duration. */
 const BEGUN_S = 15;
@@ -87,7 +89,7 @@ export function startOwn(): void {
     };
     event.preventDefault();
     const body = new URLSearchParams({ video: form.querySelector("input")?.value ?? "", do: button.value });
-    fetch(form.action, { method: "POST", body, redirect: "manual" }).then((answer) => {
+    fetch(form.action, { method: "POST", body, headers: PAGE_HEADERS, redirect: "manual" }).then((answer) => {
       if (answer.type !== "opaqueredirect") return submitNormally();
       if (form.matches(".rewind")) form.closest(".card")?.remove();
       else press(button);
