@@ -122,6 +122,13 @@ async fn a_form_takes_effect_once_asks_first_and_keeps_its_input_and_the_changes
     let stored = open(&admin, &group).await.button(&["do=rules"]).unwrap();
     assert_eq!(["total_copies", "needed"].map(|name| stored.value(name)), [Some("5"), Some("2")]);
 
+    let budget = open(&admin, &group).await.button(&["/budget"]).unwrap();
+    let in_other_tab = open(&admin, &group).await.button(&["/budget"]).unwrap();
+    click(&admin, &in_other_tab.with("budget", "5 GB").unwrap()).await;
+    click(&admin, &budget).await;
+    assert_ne!(open(&admin, &group).await.button(&["/budget"]).unwrap().value("budget"), Some(""));
+    assert_eq!(open(&admin, "/people").await.button(&["do=rank"]).unwrap().value("rank"), Some(""));
+
     // After Back, a page still has its first stamp.
     click(&admin, &stored.clone().with("total_copies", "6").unwrap()).await;
     click(&admin, &stored).await;
