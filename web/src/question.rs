@@ -27,15 +27,22 @@ pub struct QuestionPage {
 struct Full<'a> {
     page: &'a QuestionPage,
     input: &'a [(String, String)],
+    file_fields: &'a [(String, bool)],
     needs_login: bool,
     here: &'static str,
 }
 
 pub fn question(page: &QuestionPage) -> String {
-    question_with_input(page, &[], false)
+    question_with_input(page, &[], &[], false)
 }
 
-/// A question whose button sends the input of another form again.
-pub fn question_with_input(page: &QuestionPage, input: &[(String, String)], needs_login: bool) -> String {
-    crate::render(&Full { page, input, needs_login, here: "" })
+/// A question whose button sends the input of another form again. No page can keep a chosen file, so it has the
+/// `file_fields` of that form: their names, and whether each takes several files.
+pub fn question_with_input(
+    page: &QuestionPage,
+    input: &[(String, String)],
+    file_fields: &[(String, bool)],
+    needs_login: bool,
+) -> String {
+    crate::render(&Full { page, input, file_fields, needs_login, here: "" })
 }

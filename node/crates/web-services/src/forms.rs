@@ -218,8 +218,6 @@ impl Visit {
         let (status, path) = (response.status(), self.uri.path());
         let error = response.extensions().get::<PageError>().cloned();
         let reason = match error {
-            // No page can keep a chosen file.
-            Some(error) if error.code == LOGIN_NEEDED && sent.files.is_some() => return response,
             Some(error) if error.code == LOGIN_NEEDED => return self.ask_for_login(sent),
             Some(error) => Some(error.text),
             None if is_page(&response) => None,
@@ -246,7 +244,7 @@ impl Visit {
             is_destructive: true,
             ..self.question_page(sent)
         };
-        with_security_headers(Html(question_with_input(&page, &sent.confirmed(), false)).into_response())
+        with_security_headers(Html(question_with_input(&page, &sent.confirmed(), &[], false)).into_response())
     }
 
     /// The browser keeps the input in this page, so that the node stores nothing for a sender without a login.
@@ -257,7 +255,7 @@ impl Visit {
             button: tr("form-send-again").into(),
             ..self.question_page(sent)
         };
-        let html = Html(question_with_input(&page, &sent.without_secrets(), true));
+        let html = Html(question_with_input(&page, &sent.without_secrets(), &sent.stamp.file_fields, true));
         with_security_headers((StatusCode::UNAUTHORIZED, html).into_response())
     }
 

@@ -98,6 +98,9 @@ async fn a_form_takes_effect_once_asks_first_and_keeps_its_input_and_the_changes
     assert!(refused.status == StatusCode::UNAUTHORIZED && !refused.html.contains("Night"), "{refused:?}");
     let upload = open(&admin, "/add?kind=files").await.button(&["/upload"]).unwrap();
     assert_eq!(click(&bob, &upload).await.status, StatusCode::UNAUTHORIZED);
+    let again = click(&visitor, &upload.with("group", "me").unwrap()).await.page();
+    let again = again.button(&["/upload", "group=me"]).unwrap();
+    assert!(again.sends_files && again.files == ["file"], "{again:?}");
     let of_script = bob.request(Method::POST, "/api/v1/account/lists").header("x-horahora-account", "ada");
     let of_script = of_script.json(&json!({ "name": "Night" })).send().await.unwrap();
     assert_eq!(of_script.status(), StatusCode::UNAUTHORIZED);

@@ -32,6 +32,8 @@ pub(super) struct Stamp {
     questions: Vec<Question>,
     /// The names of the fields with passwords or with `data-secret`.
     secrets: Vec<String>,
+    /// The names of the fields for files, and whether each takes several.
+    pub(super) file_fields: Vec<(String, bool)>,
 }
 
 /// Where the page of a form can be found again.
@@ -131,7 +133,9 @@ impl Submission {
         let public = |(name, value): &Field| {
             (name.clone(), if self.stamp.secrets.contains(name) { String::new() } else { value.clone() })
         };
-        self.all.iter().map(public).collect()
+        // A form with files has its stamp in its address.
+        let fields = if self.files.is_some() { &self.fields } else { &self.all };
+        fields.iter().map(public).collect()
     }
 }
 
@@ -192,6 +196,8 @@ fn stamp_of(form: &Form, source: &Source, account: Option<&str>, once: &str) -> 
         })
     });
     let secrets = form.controls.iter().filter(|control| control.is_secret());
+    let sends_files = form.tag.get("enctype").is_some();
+    let files = form.controls.iter().filter(|control| sends_files && control.tag.get("type") == Some("file"));
     Stamp {
         source: source.clone(),
         account: account.map(str::to_owned),
@@ -202,6 +208,9 @@ fn stamp_of(form: &Form, source: &Source, account: Option<&str>, once: &str) -> 
         }),
         questions: questions.collect(),
         secrets: secrets.map(|control| control.name.clone()).collect(),
+        file_fields: files
+            .map(|control| (control.name.clone(), control.tag.get("multiple").is_some()))
+            .collect(),
     }
 }
 

@@ -229,8 +229,7 @@ async fn faults_before_the_handler(name: &str, found: &Found<'_>) -> Vec<&'stati
     // Visitors may report a video.
     if !walker.browser.cookie.is_empty() && !asks(button) && !name.starts_with("/watch/{video}/report") {
         let ended = click(&Browser::visitor(walker.node), &typed).await;
-        // No page can keep a chosen file.
-        let is_kept = button.sends_files || ended.html.contains("name=\"_once\"");
+        let is_kept = ended.html.contains(if button.sends_files { "?_once=" } else { "name=\"_once\"" });
         if ended.status != StatusCode::UNAUTHORIZED || !is_kept {
             faults.push("it cannot be sent again after the end of the login");
         }
