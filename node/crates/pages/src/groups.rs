@@ -186,7 +186,10 @@ async fn join_as_person(services: &Joining, form: &JoinForm) -> Result<Admission
     let join = services.memberships.join(&form.ticket, form.links.is_some());
     let admission = services.budgets.join_with(&form.ticket, budget, join).await?;
     let named = box_answer(form.offers_encrypted_copies.as_deref(), form.encrypted_copies.as_deref());
-    services.encrypted_copies.agree_by_joining(&form.ticket, named);
+    // A page without the box has not asked, such as that of a declined ticket which another member accepts.
+    if named.is_some() {
+        services.encrypted_copies.agree_by_joining(&form.ticket, named);
+    }
     Ok(admission)
 }
 

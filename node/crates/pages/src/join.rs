@@ -53,6 +53,7 @@ pub(super) async fn preview(
         encrypted: preview
             .encrypted_copies
             .as_ref()
+            .filter(|_| !preview.declined)
             .map(|sizes| crate::encrypted_copies::question(&services.encrypted_copies, sizes)),
         ..JoinPage::default()
     };

@@ -129,6 +129,9 @@ async fn invalid_tickets_are_refused_with_a_reason() {
     assert_eq!(refusal(&c, &once).await, (409, "ticket-refused".to_owned()), "used up");
     let preview = c.post("/api/v1/groups/preview", &json!({ "ticket": once })).await.unwrap();
     assert_eq!(preview.json::<Value>().await.unwrap()["declined"], true);
+    let form = [("ticket", once.as_str()), ("preview", "yes")];
+    let page = Browser::admin(&c).await.form("/groups/join", &form).await.html().await;
+    assert!(page.contains("has declined this ticket") && !page.contains("encrypted-consent"), "{page}");
     let soon = a.cli_json(&["invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
     a.until("the ticket has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
