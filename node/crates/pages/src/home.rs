@@ -26,6 +26,7 @@ use horahora_web_services::{
         browsing::{Browsing, GROUP_VIDEOS, GroupVideos},
         copies::Copies,
         job_status::JobStatus,
+        memberships::household_label,
         videos::Videos,
     },
     state::frame::{Frames, page_frame},
@@ -165,13 +166,14 @@ async fn group_rows(
         }
         let (title, audience) = match group.group.public {
             _ if group.id == services.groups.local() => {
-                (tr("audience-private").into(), Some("audience-private"))
+                let household = String::from(household_label(&services.groups));
+                (household.clone(), Some(household))
             }
             true if group.id == services.feeds.home() => (tr("home-own-public").into(), None),
             true => (group.name.clone(), None),
-            false => (group.name.clone(), Some("audience-group")),
+            false => (group.name.clone(), Some(tr("audience-group").to_string())),
         };
-        card_rows::label_against(viewer, audience.map(|key| tr(key).to_string()).as_deref(), &mut videos);
+        card_rows::label_against(viewer, audience.as_deref(), &mut videos);
         let (id, title) = match mirrored {
             Some(true) => (format!("mirror-{}", group.id), tr("home-mirrored").with("name", title).into()),
             _ => (format!("group-{}", group.id), title),

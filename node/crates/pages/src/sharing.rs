@@ -27,7 +27,7 @@ use horahora_web_services::{
     services::{
         file_audiences::FileAudiences,
         health::Health,
-        memberships::{Memberships, ONLY_ME},
+        memberships::{Memberships, ONLY_ME, household_label},
         public_count::PublicCount,
         publishing::Publishing,
     },
@@ -209,10 +209,12 @@ pub(super) async fn choices(
             if view.group.public { tr("audience-public-group") } else { tr("audience-private-group") };
         all.push(choice(&view.id.to_string(), label.with("name", &view.name), view.group.public));
     }
-    all.extend(node_choices(audience.publishes(), files));
+    let without_group = node_choices(audience.publishes(), files, memberships.household_label());
+    let unnamed = without_group[0].id.clone();
+    all.extend(without_group);
     all.extend(files.then(|| choice(ONLY_ME, tr("audience-only-me"), false)));
     let default = match audience.link_default().group().unwrap_or(Some(audience.local())) {
-        None => node_choices(audience.publishes(), files).remove(0).id,
+        None => unnamed,
         Some(group) if group == audience.local() => "private".to_owned(),
         Some(group) => group.to_string(),
     };
@@ -231,8 +233,8 @@ pub(super) async fn choices(
 }
 
 /// The audiences that need no group.
-fn node_choices(publish: Publish, files: bool) -> Vec<GroupChoice> {
-    let household = choice("private", tr("audience-only-node"), false);
+fn node_choices(publish: Publish, files: bool, household: Text) -> Vec<GroupChoice> {
+    let household = choice("private", household, false);
     let public = choice("public", tr("audience-everybody"), true);
     match publish {
         Publish::Everything if !files => vec![public, household],
@@ -255,7 +257,7 @@ pub(super) fn private_audience(
     Ok(match video_records.visibility(video)? {
         Visibility::Public => None,
         Visibility::Owner => Some(tr("audience-owner")),
-        _ if video_records.groups(video)? == [groups.local()] => Some(tr("audience-private")),
+        _ if video_records.groups(video)? == [groups.local()] => Some(household_label(groups)),
         _ => Some(tr("audience-group")),
     })
 }
@@ -300,7 +302,7 @@ pub(super) async fn audience(
         let named = tr("audience-group-long").with("names", names.join(", "));
         (short.into(), if names.is_empty() { tr("audience-group-unnamed") } else { named }.into())
     } else {
-        (tr("audience-private").into(), tr("audience-private-long").into())
+        (household_label(&services.groups).into(), tr("audience-private-long").into())
     };
     let mut changes = Vec::new();
     let mut note = None;
@@ -471,7 +473,7 @@ mod tests {
     fn household_always_marks_its_videos() {
         for publish in [Publish::Nothing, Publish::PublicVideos, Publish::Everything] {
             for files in [false, true] {
-                let all = node_choices(publish, files);
+                let all = node_choices(publish, files, tr("audience-private"));
                 let household: Vec<_> = all.iter().filter(|choice| !choice.public).collect();
                 assert_eq!((all.len(), household.len()), (2, 1));
                 assert_eq!((household[0].id.as_str(), household[0].label.as_str()), ("private", "Household"));

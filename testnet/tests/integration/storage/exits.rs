@@ -501,7 +501,14 @@ async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_vi
     let admin = Browser::admin(&node).await;
     admin.form("/sharing", &[("do", "links"), ("group", &club)]).await;
     let at = format!("watch/{}", video["id"].as_str().unwrap());
-    assert!(admin.get(&format!("/{at}")).await.html().await.contains("New videos are visible to Household"));
+    assert!(
+        admin
+            .get(&format!("/{at}"))
+            .await
+            .html()
+            .await
+            .contains("New videos are visible to Accounts on this node")
+    );
     let follow = [("do", "follow"), ("search", "by=fixtube/u1"), ("at", &at), ("archive", "new")];
     assert_eq!(admin.form("/following", &follow).await.status(), StatusCode::SEE_OTHER);
     assert_eq!(node.cli_json(&["audience"]).await.unwrap()["groups"], json!([]));

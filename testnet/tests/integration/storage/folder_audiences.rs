@@ -254,7 +254,7 @@ async fn a_new_subscription_gets_the_chosen_audience_but_no_paid_feed_is_public_
     let suggested = format!("{}/paid/flies/feed.xml?auth=SUBSCRIBER", fixture.site());
     Browser::invited(&node, "bob", "viewer").await.form("/add", &[("url", suggested.as_str())]).await;
     let page = admin.get("/downloads?filter=approval").await.html().await;
-    let (_, rest) = page.split_once("Household is therefore preselected").unwrap();
+    let (_, rest) = page.split_once("The preselected audience is therefore").unwrap();
     let (choices, _) = rest.split_once("</select>").unwrap();
     assert!(choices.contains(&selected("private")) && !choices.contains(&selected(&club)), "{choices}");
     let expected = "Episode of ants: private, Episode of bees: group, Episode of gnats: private, Episode of lice: public, Episode of moths: private, Episode of wasps: private";

@@ -104,7 +104,8 @@ pub(super) async fn confirmation(
                 };
                 page.groups.push((view.id.to_string(), label.with("name", &view.name).into()));
             }
-            page.groups.push(("private".to_owned(), tr("bulk-only-node").into()));
+            let unshare = tr("bulk-only-node").with("audience", services.memberships.household_label());
+            page.groups.push(("private".to_owned(), unshare.into()));
             page.groups.push(("public".to_owned(), tr("audience-publish").into()));
             if joined.iter().any(|view| !view.group.public) {
                 page.boxes.push(("keep_public", tr("bulk-box-keep-public").into()));

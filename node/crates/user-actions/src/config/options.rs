@@ -27,8 +27,12 @@ pub(super) const PUBLISH: &[(&str, &str)] = &[
     ("public-videos", "Videos that are public on their site"),
     ("everything", "All videos, including unlisted and paid ones"),
 ];
-const FILE_AUDIENCE: &[(&str, &str)] =
-    &[("household", "Household"), ("only-me", "Only me"), ("friends", "Friends"), ("everybody", "Everybody")];
+const FILE_AUDIENCE: &[(&str, &str)] = &[
+    ("household", "Accounts on this node"),
+    ("only-me", "Only me"),
+    ("friends", "The first private group"),
+    ("everybody", "Everybody"),
+];
 const ENCRYPTED_COPIES: &[(&str, &str)] = &[("", "Not chosen: off"), ("true", "On"), ("false", "Off")];
 const HIDE_ADULT: &[(&str, &str)] = &[("true", "Hide them"), ("false", "Show them")];
 const TRANSCODE: &[(&str, &str)] = &[

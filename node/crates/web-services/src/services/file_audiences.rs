@@ -173,7 +173,7 @@ impl FileAudiences {
     pub fn label(&self, audience: FileAudience) -> Text {
         match self.names(audience) {
             (ONLY_ME, _) => tr("audience-only-me"),
-            ("private", _) => tr("audience-only-node"),
+            ("private", _) => self.memberships.household_label(),
             ("group", Some(name)) => tr("audience-private-group").with("name", name),
             ("group", None) => tr("audience-removed-group"),
             ("public", Some(name)) => tr("audience-public-group").with("name", name),

@@ -16,7 +16,7 @@ use horahora_ledger::{
     group_viewers::{
         Choices, {self},
     },
-    groups::View,
+    groups::{Groups, View},
     reuse::{Freshness, archive_rows},
 };
 use horahora_net::{FeedSync, Joining, Net, NoPreview, for_ticket, is_public, join_group, preview_group};
@@ -260,6 +260,12 @@ impl Memberships {
         let places: Vec<_> = groups.iter().map(|view| self.successor(&view.id).unwrap_or(view.id)).collect();
         groups.sort_by_key(|view| places.iter().position(|id| *id == view.id).unwrap_or(usize::MAX));
         groups
+    }
+
+    /// The name of the audience Household that suits this node's groups.
+    #[must_use]
+    pub fn household_label(&self) -> Text {
+        household_label(self.catalogue.groups())
     }
 
     /// The group that replaces this one as a default, because this node has taken it over.
@@ -512,5 +518,19 @@ impl Memberships {
         self.catalogue.events.emit(Event::Nodes);
         self.catalogue.events.emit(Event::Videos);
         Ok(())
+    }
+}
+
+/// The name of the audience Household. A node whose groups are all public serves a community, which has no household.
+#[must_use]
+pub fn household_label(groups: &Groups) -> Text {
+    let mut joined = groups.joined();
+    // The last one is the node's own public group.
+    joined.pop();
+    joined.retain(|group| *group != groups.local());
+    if !joined.is_empty() && joined.iter().all(|group| groups.is_public(group)) {
+        tr("audience-only-node")
+    } else {
+        tr("audience-private")
     }
 }
