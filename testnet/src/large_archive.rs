@@ -31,8 +31,12 @@ const GONE_INTERVAL: usize = 50;
 pub const PUBLIC_GROUP: &str = "Archive";
 /// Number of the first video of a public archive. The tags of the made-up site list only lower numbers.
 pub const FIRST_PUBLIC_VIDEO: usize = 10_000_000;
-/// Maximum time for indexing all videos.
-pub const INDEXED: Duration = Duration::from_secs(600);
+
+/// Maximum time for indexing or listing a large archive. On a slow computer, that of a benchmark takes over ten minutes.
+#[must_use]
+pub fn indexing_limit() -> Duration {
+    crate::cluster::deadline().max(Duration::from_secs(600))
+}
 
 /// Starts a node with one real video and this many generated ones. Also returns the seconds until the search found them all.
 ///
@@ -86,7 +90,7 @@ async fn multiply_with(
     let begun = clock::now();
     node.restart().await?;
     let all = async || Ok(node.get_as_admin("/api/v1/search").await?["total"] == videos + 1);
-    node.until_within(INDEXED, "all videos are found", all).await?;
+    node.until_within(indexing_limit(), "all videos are found", all).await?;
     Ok(clock::now().ms_since(begun) as f64 / 1000.0)
 }
 

@@ -21,7 +21,7 @@ use super::{
 use crate::{
     cluster::Node,
     jellyfin_app::App,
-    large_archive::{CREATORS_OF, INDEXED, TAGS, tag, words, zipf},
+    large_archive::{CREATORS_OF, TAGS, indexing_limit, tag, words, zipf},
     process,
 };
 
@@ -194,7 +194,7 @@ pub(super) async fn until_quiet(node: &Node) -> Result<()> {
         tokio::time::sleep(Duration::from_secs(2)).await;
         Ok(used()? - before < 0.2)
     };
-    node.until_within(INDEXED, "the node uses little processor time", is_quiet).await
+    node.until_within(indexing_limit(), "the node uses little processor time", is_quiet).await
 }
 
 /// Compares one type of page with the empty handler.

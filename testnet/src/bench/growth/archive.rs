@@ -13,7 +13,7 @@ use crate::{
     },
     cluster::{Node, fixture},
     jellyfin_app::App,
-    large_archive::{FIRST_PUBLIC_VIDEO, INDEXED, PUBLIC_GROUP},
+    large_archive::{FIRST_PUBLIC_VIDEO, PUBLIC_GROUP, indexing_limit},
 };
 
 const PASSWORD: &str = "correct horse battery";
@@ -91,7 +91,7 @@ async fn add_waiting_videos(node: &Node, videos: usize) -> Result<()> {
         tokio::time::sleep(PROGRESS_INTERVAL).await;
         Ok(node.get_as_admin(&path).await?["completeness"]["waiting"].as_u64() >= Some(videos as u64))
     };
-    node.until_within(INDEXED, "all videos of the tag wait", all_wait).await?;
+    node.until_within(indexing_limit(), "all videos of the tag wait", all_wait).await?;
     run(&["pause"]).await?;
     for number in 0..videos / VIDEOS_PER_LINK {
         node.request(&format!("https://www.nicovideo.jp/watch/sm{}", FIRST_LINK + number)).await?;
