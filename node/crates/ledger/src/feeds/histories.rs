@@ -4,6 +4,7 @@
 //! follower and a rebuilt node then get the entries in other orders, and `archive` compares what they all compute. A failure is
 //! shrunk to the fewest steps. Entries pass through the exchange of heads, with tiny limits.
 //! Times and IDs of groups are real, so a history with ties between clocks may need a second run.
+//! All nodes can also agree on a wrong result, so `decisions` checks the effects of verdicts, blocks and measures.
 //!
 //! `PROPTEST_CASES` sets the number of histories, and `PROPTEST_RNG_SEED` chooses other ones.
 
@@ -32,6 +33,7 @@ use crate::{feeds::verified_entry, withdrawals::Withdrawn};
 
 mod archive;
 mod curation;
+mod decisions;
 mod steps;
 mod world;
 

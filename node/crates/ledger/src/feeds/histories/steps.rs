@@ -11,6 +11,7 @@ use horahora_protocol::{
     filter::{FilterChange, Filters, RequestFilter},
     group::Role,
     group_mirror::{MirrorChange, Start},
+    manifest::Creator,
     message::EntryBlocks,
     moderation::{Action, AdultMark, Measure, Ratings, Tags, Target},
     request::{ListCount, Options, RequestChange, RequestStatus},
@@ -34,6 +35,8 @@ use crate::{charter, feeds::membership};
 /// The name of the video and the link in forged entries.
 pub(super) const FORGED: &str = "forged";
 const TAG: &str = "piano";
+/// The creator of all captured videos.
+const CREATOR: &str = "pianist";
 
 #[derive(Debug, Clone)]
 pub(super) enum Step {
@@ -80,7 +83,8 @@ pub(super) enum Membership {
     },
 }
 
-/// Sets of videos have one bit for each. `pick` chooses among the earlier requests or comments.
+/// Sets of videos have one bit for each. `pick` chooses among the earlier requests or comments. A measure without a video
+/// is against the creator.
 #[derive(Debug, Clone)]
 pub(super) enum Write {
     Request { source: u8, follow: bool },
@@ -100,7 +104,7 @@ pub(super) enum Write {
     Vote { video: u8, vote: Vote },
     Views(u8),
     Tags { videos: u8, adds: bool },
-    Measure { video: u8, action: Action },
+    Measure { video: Option<u8>, action: Action },
     AdultMark { video: u8, is_adult: bool },
     Rating { pick: usize, is_adult: bool },
     Viewers(bool),
@@ -171,7 +175,7 @@ fn any_write() -> impl Strategy<Value = Write> {
         1 => videos().prop_map(Write::Views),
         1 => (videos(), any::<bool>()).prop_map(|(videos, adds)| Write::Tags { videos, adds }),
         2 => (video(), select(&[Action::TakeDown, Action::Hide, Action::Lift][..]))
-            .prop_map(|(video, action)| Write::Measure { video, action }),
+            .prop_map(|(video, action)| Write::Measure { video: Some(video), action }),
         2 => (video(), any::<bool>()).prop_map(|(video, is_adult)| Write::AdultMark { video, is_adult }),
         2 => (0..8_usize, any::<bool>()).prop_map(|(pick, is_adult)| Write::Rating { pick, is_adult }),
         1 => any::<bool>().prop_map(Write::Viewers),
@@ -411,7 +415,7 @@ impl Writers {
                 Some(Body::Tags(Tags { v: 1, videos: set(videos).collect(), add, remove }))
             }
             Write::Measure { video, action } => {
-                let target = Target::Video(world.video(video));
+                let target = video.map_or_else(creator, |video| Target::Video(world.video(video)));
                 Some(Body::Measure(Measure {
                     v: 1,
                     at: Timestamp(self.count),
@@ -475,6 +479,7 @@ impl Writers {
             manifest: Cid::of(Codec::DagCbor, format!("{capture} {}", self.count).as_bytes()),
             summary: Some(Summary {
                 title: self.count.to_string(),
+                creator: Some(Creator { name: CREATOR.to_owned(), id: Some(CREATOR.to_owned()), url: None }),
                 tags: vec![TAG.to_owned()],
                 ..Summary::default()
             }),
@@ -524,6 +529,10 @@ impl Writers {
 
 fn capture_id(node: usize, video: &VideoId) -> Cid {
     Cid::of(Codec::DagCbor, format!("{node} {video}").as_bytes())
+}
+
+fn creator() -> Target {
+    Target::Creator { site: "example".to_owned(), id: CREATOR.to_owned() }
 }
 
 fn origin(video: VideoId, gone: bool) -> Body {
