@@ -67,7 +67,7 @@ pub async fn decide(
     if is_done {
         return Ok(());
     }
-    let at = marks.next_time(clock::now());
+    let at = catalogue.approvals().after_appointments(&groups, marks.next_time(clock::now()))?;
     let mark = AdultMark { v: 1, at, video: video.id.clone(), is_adult, is_repeated: false };
     let key = video.id.as_str().as_bytes();
     feeds
@@ -112,6 +112,7 @@ pub(crate) fn is_known_in(store: &Store, group: &GroupId, video: &VideoId) -> Re
 fn marks_of(catalogue: &Catalogue, video: &VideoId) -> Result<Marks, StoreError> {
     let key = video.as_str().as_bytes();
     let mut marks = catalogue.store.get(&MARKS, key)?.unwrap_or_default();
+    marks.narrow_early_clearings(|group, node| catalogue.approvals().appointed_at(group, node))?;
     if let Some(own) = catalogue.store.get(&DECISIONS, key)? {
         marks.record(catalogue.groups().local(), catalogue.me(), Role::Admin, &own);
     }

@@ -33,6 +33,7 @@ mod judged;
 pub mod search;
 mod votes;
 
+pub(crate) use history::appointments;
 pub use judged::normalised;
 pub use votes::subjects_of;
 
@@ -195,6 +196,21 @@ impl Approvals {
     #[must_use]
     pub fn may_block(&self, group: &GroupId) -> bool {
         self.groups.get(group).is_some_and(|view| view.admins().any(|admin| *admin == self.groups.me()))
+    }
+
+    /// The signed time at which a node was first made an admin of a group. Its earlier decisions stay a member's.
+    pub fn appointed_at(&self, group: &GroupId, node: &NodeId) -> Result<Option<Timestamp>, StoreError> {
+        let Some(view) = self.groups.get(group) else { return Ok(None) };
+        Ok(self.timeline(&view)?.appointments.get(node).copied())
+    }
+
+    /// The earliest time with which a decision of this node follows its appointments in these groups.
+    pub fn after_appointments(&self, groups: &[GroupId], at: Timestamp) -> Result<Timestamp, StoreError> {
+        let mut earliest = at;
+        for group in groups {
+            earliest = earliest.max(self.appointed_at(group, &self.groups.me())?.unwrap_or_default());
+        }
+        Ok(earliest)
     }
 
     /// Number of members of a group that must approve.

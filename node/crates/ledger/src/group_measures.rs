@@ -14,7 +14,10 @@ use horahora_storage::{
 };
 use parking_lot::RwLock;
 
-use crate::groups::{Groups, View, key_of, place};
+use crate::{
+    approval::appointments,
+    groups::{Groups, View, key_of, place},
+};
 
 /// The measures of members, under the keys of their entries.
 const GROUP_MEASURES: Table<Measure> = Table::named("group_measures");
@@ -134,6 +137,11 @@ impl GroupMeasures {
             let written = entry_of(&key).map(|(feed, seq)| place(&feed, seq));
             let by_admin = written.filter(|place| view.group.is_from_admin(place));
             all.extend(by_admin.map(|place| AdminMeasure { admin: place.node, measure }));
+        }
+        if !all.is_empty() {
+            // A promotion must not turn a member's lift into the end of a takedown.
+            let appointed = appointments(&self.store, view)?;
+            all.retain(|one| appointed.get(&one.admin).is_none_or(|since| one.measure.at >= *since));
         }
         Ok(latest(all))
     }

@@ -60,9 +60,26 @@ impl Marks {
             (false, true) => Effect::ClearAll,
         };
         let statement = Statement { writer: Writer { group, node, is_repeated: mark.is_repeated }, effect };
+        self.insert(statement, mark.at);
+    }
+
+    /// Limits each clearing from before its writer's appointment to the writer's own mark, so that a promotion shows no adult video.
+    pub(super) fn narrow_early_clearings<E>(
+        &mut self,
+        appointed_at: impl Fn(&GroupId, &NodeId) -> Result<Option<Timestamp>, E>,
+    ) -> Result<(), E> {
+        for (Statement { writer, effect }, at) in std::mem::take(&mut self.0) {
+            let is_early =
+                effect == Effect::ClearAll && Some(at) < appointed_at(&writer.group, &writer.node)?;
+            self.insert(Statement { writer, effect: if is_early { Effect::ClearOwn } else { effect } }, at);
+        }
+        Ok(())
+    }
+
+    fn insert(&mut self, statement: Statement, at: Timestamp) {
         match self.0.binary_search_by_key(&statement, |(known, _)| *known) {
-            Ok(index) => self.0[index].1 = self.0[index].1.max(mark.at),
-            Err(index) => self.0.insert(index, (statement, mark.at)),
+            Ok(index) => self.0[index].1 = self.0[index].1.max(at),
+            Err(index) => self.0.insert(index, (statement, at)),
         }
     }
 
@@ -264,6 +281,15 @@ mod tests {
         }
         let own = [(LOCAL, ME, 5, true), (SOURCE, ME, 5, true), (SOURCE, ADMIN, 6, false)];
         assert_eq!([1, 2, 3].map(|count| marks(&own[..count]).is_marked(reader())), [true, true, false]);
+    }
+
+    #[test]
+    fn a_clearing_before_an_appointment_ends_only_the_own_mark() {
+        for (marker, appointed, stays) in [(MEMBER, 7, true), (MEMBER, 6, false), (ADMIN, 7, false)] {
+            let mut marks = marks(&[(SOURCE, marker, 5, true), (SOURCE, ADMIN, 6, false)]);
+            marks.narrow_early_clearings(|_, _| Ok::<_, ()>(Some(Timestamp(appointed)))).unwrap();
+            assert_eq!(marks.is_marked(reader()), stays, "{marker} {appointed}");
+        }
     }
 
     #[test]

@@ -30,7 +30,7 @@ enum Change<'a> {
 }
 
 /// The signed time at which each node was first made an admin. The founder has none.
-pub(super) type Appointments = BTreeMap<NodeId, Timestamp>;
+pub(crate) type Appointments = BTreeMap<NodeId, Timestamp>;
 
 #[derive(Debug)]
 pub(super) struct Timeline {
@@ -42,7 +42,7 @@ pub(super) fn read(store: &Store, view: &View) -> Result<Timeline, StoreError> {
     Ok(Timeline { history: Arc::new(periods(store, view)?), appointments: appointments(store, view)? })
 }
 
-fn appointments(store: &Store, view: &View) -> Result<Appointments, StoreError> {
+pub(crate) fn appointments(store: &Store, view: &View) -> Result<Appointments, StoreError> {
     let mut all = Appointments::new();
     for (place, fact) in view.facts() {
         if let Fact::Rule { node, role: Some(Role::Admin), .. } = fact

@@ -173,10 +173,15 @@ impl Measures {
         let is_told = known.is_some_and(|known| known.told && known.action > Action::Lift);
         let tell = decision.tell || is_told || (decision.action == Action::Lift && !governed.is_empty());
         let Decision { target, action, by, .. } = decision;
+        let mut groups =
+            if tell { [self.groups_to_notify(&target).await?, governed].concat() } else { Vec::new() };
+        groups.sort_unstable();
+        groups.dedup();
         // The clock of another admin may run ahead.
         let earlier = self.in_effect().admins().against(&target).into_values();
         let times = earlier.map(|earlier| earlier.measure.at).chain(self.blocked_by_admins_at(&target)?);
         let at = times.map(|at| at.plus_ms(1)).fold(clock::now(), Ord::max);
+        let at = self.catalogue.approvals().after_appointments(&groups, at)?;
         let row = MeasureRow {
             node: me,
             at,
@@ -186,10 +191,6 @@ impl Measures {
             by: Some(by),
             told: tell,
         };
-        let mut groups =
-            if tell { [self.groups_to_notify(&target).await?, governed].concat() } else { Vec::new() };
-        groups.sort_unstable();
-        groups.dedup();
         let body = Body::Measure(Measure { v: 1, at, target, action, reason });
         self.feeds.publish(&groups, body, |_, batch| batch.put(&MEASURES, &key, &row)).await?;
         Ok(())
