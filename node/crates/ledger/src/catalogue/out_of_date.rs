@@ -164,6 +164,11 @@ impl OutOfDate {
         self.expects_entries(&self.state.borrow(), group)
     }
 
+    /// The same, unless the node's admin has ended the wait.
+    pub(crate) fn awaits_entries_in(&self, group: &GroupId) -> bool {
+        self.awaits_member(&self.state.borrow(), group)
+    }
+
     /// The groups whose entries, or whose part of the log, may be older than the decisions of this node's users.
     #[must_use]
     pub fn doubtful_groups(&self) -> BTreeSet<GroupId> {

@@ -463,6 +463,12 @@ pub fn check_rule(
     if !known && role.is_none() {
         return Err(MembershipError::NotAllowed("that node is not in the group"));
     }
+    // The rule lists the last entries that count, as far as this node has them.
+    if role < view.group.role(node) && feeds.catalogue.out_of_date.awaits_entries_in(&view.id) {
+        return Err(MembershipError::NotAllowed(
+            "this node was restored or rebuilt and may lack entries of that node, which would become void; wait until a member connects, or end the wait under Overview",
+        ));
+    }
     if role == Some(Role::Admin) && view.group.forks.contains_key(node) {
         return Err(MembershipError::NotAllowed(
             "that node has a conflicting history, so its decisions as an admin would not count; choose another member",
