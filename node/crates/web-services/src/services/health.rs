@@ -177,7 +177,7 @@ impl Health {
         );
         findings.extend(members::absent(self.catalogue.groups(), &self.safety, &self.names));
         findings.extend(members::outdated(self.catalogue.groups(), &self.net, &self.names));
-        findings.extend(members::sole_admin(self.catalogue.groups()));
+        findings.extend(members::sole_admin(self.catalogue.groups(), &self.safety));
         findings.extend(members::group_problems(self.catalogue.groups()));
         findings.extend(encrypted_copies::check(&self.encrypted_copies.status()));
         findings.extend(stalled_work(self.planner.stalled()));

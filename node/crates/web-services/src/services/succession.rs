@@ -61,10 +61,16 @@ pub fn group_warning(groups: &Groups, view: &View) -> Option<String> {
     Some(format!("{situation} {step}"))
 }
 
-/// Whether a group would have no admin without this node. An admin that is already handing over its videos is no successor.
-pub(super) fn is_last_admin(catalogue: &Catalogue, view: &View, node: &NodeId) -> Result<bool, StoreError> {
+/// Whether a group would have no admin without this node. An admin that is `absent`, or already handing over its videos, is no
+/// successor.
+pub(super) fn is_last_admin(
+    catalogue: &Catalogue,
+    view: &View,
+    node: &NodeId,
+    absent: &[NodeId],
+) -> Result<bool, StoreError> {
     let leaving = handovers::leaving(&catalogue.store, catalogue.groups())?;
     let is_leaving = |admin: &NodeId| leaving.iter().any(|one| one.group == view.id && one.node == *admin);
     Ok(view.admins().any(|admin| admin == node)
-        && view.admins().all(|admin| admin == node || is_leaving(admin)))
+        && view.admins().all(|admin| admin == node || absent.contains(admin) || is_leaving(admin)))
 }

@@ -32,10 +32,14 @@ pub(super) fn outdated(groups: &Groups, net: &Net, names: &Names) -> Option<Find
 }
 
 /// Reports a group that nobody could manage after the loss of this node. Other members cannot change that.
-pub(super) fn sole_admin(groups: &Groups) -> Option<Finding> {
+pub(super) fn sole_admin(groups: &Groups, safety: &Safety) -> Option<Finding> {
     let is_admin = |view: &View| groups.takes_part(view) && groups.role(&view.id) == Some(Role::Admin);
     groups.all().iter().filter(|view| is_admin(view)).find_map(|view| {
-        let members = view.group.members.keys().filter(|node| view.group.counts(node));
+        let absent = safety.census().absent_members(&view.id);
+        let is_absent_admin =
+            |node: &NodeId| absent.contains(node) && view.group.role(node) == Some(Role::Admin);
+        let members =
+            view.group.members.keys().filter(|node| view.group.counts(node) && !is_absent_admin(node));
         let (admins, others): (Vec<&NodeId>, Vec<_>) =
             members.partition(|node| view.group.role(node) == Some(Role::Admin));
         let ([_], [_, ..]) = (admins.as_slice(), others.as_slice()) else { return None };

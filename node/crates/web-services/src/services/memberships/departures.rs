@@ -129,7 +129,8 @@ impl Memberships {
         // A node cannot leave its own group, and other admins cannot remove the last one.
         let may_leave = node == self.feeds.me() && group != self.feeds.home();
         let has_others = view.group.members.len() > 1;
-        if may_leave && has_others && is_last_admin(&self.catalogue, &view, &node)? {
+        let absent = || self.safety.census().absent_members(&group);
+        if may_leave && has_others && is_last_admin(&self.catalogue, &view, &node, &absent())? {
             warnings.push(tr("group-leave-last-admin").with("name", &view.name).to_string());
         }
         let mut copies = void_copies::reported(&self.catalogue)?;
