@@ -101,12 +101,13 @@ impl From<Vote> for Standing {
 pub(crate) async fn judge(
     approvals: Service<Approvals>,
     memberships: Service<Memberships>,
+    CurrentViewer(viewer): CurrentViewer,
     body: Body<Judgement>,
 ) -> Result<(axum::Extension<ActionText>, Json<Judged>), ApiError> {
     let said = body.read_strictly("bad-verdict")?;
     let view = memberships.group_or_own(&said.group)?;
     let approvals::Judged { subjects, still_shown, still_rejected, may_block, done } =
-        approvals.judge(&view, said).await?;
+        approvals.judge(viewer, &view, said).await?;
     Ok((
         axum::Extension(done),
         Json(Judged { subjects: subjects as u64, still_shown, still_rejected, may_block }),

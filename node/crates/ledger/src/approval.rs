@@ -137,6 +137,28 @@ impl Approvals {
         Ok(found.filter(|vote| vote.ruling == Ruling::Refused))
     }
 
+    /// Whether a block is in effect against a subject, or against the creator or a tag of that video while the group rejects it.
+    pub fn is_blocked(&self, group: &GroupId, subject: &Subject) -> Result<bool, StoreError> {
+        let (batch, mut subjects) = (Batch::default(), vec![subject.clone()]);
+        if let Subject::Video(id) = subject
+            && let Some(video) = self.store.get(&VIDEOS, id.as_str().as_bytes())?
+            && let Belonging::Rejected(_) = self.belonging(&batch, Step::Show, group, &video)?
+        {
+            subjects.extend(self.subjects(&batch, group, &video)?);
+        }
+        for subject in &subjects {
+            let Some(rejection) = self.rejection(group, Step::Fetch, subject)? else { continue };
+            let spellings = self.judged.read().spellings(group, subject);
+            for spelling in &spellings {
+                let votes = self.store.get(&VERDICTS, &subject_key(group, Step::Fetch, spelling))?;
+                if votes.is_some_and(|votes| votes.has_block(&rejection)) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
     /// Reason why no group allows a video to be fetched now, as it will be once `batch` is written. The approval of one
     /// group is enough.
     pub fn hold(&self, batch: &Batch, video: &VideoRow) -> Result<Option<ApprovalHold>, StoreError> {

@@ -77,7 +77,7 @@ pub(crate) async fn change(
         step: fields.first("step"),
         ..ApprovalsQuery::default()
     };
-    match judge_form(&approvals, &memberships, &query.group, &action, &fields).await {
+    match judge_form(&approvals, &memberships, visit.viewer, &query.group, &action, &fields).await {
         Ok(judged) => {
             let back = queue_path(&memberships.group_or_own(&query.group)?.id, query.step()?);
             if judged.still_shown == 0 {
@@ -194,6 +194,7 @@ fn queue_link((view, step, count): &(Arc<View>, Step, u64)) -> NextStep {
 async fn judge_form(
     approvals: &ApprovalsService,
     memberships: &Memberships,
+    viewer: Viewer,
     group: &str,
     word: &str,
     fields: &Fields,
@@ -212,7 +213,7 @@ async fn judge_form(
         return Err(ApiError::bad("bad-verdict", "Select at least one video, creator or tag first."));
     }
     let view = memberships.group_or_own(group)?;
-    approvals.judge(&view, judgement).await
+    approvals.judge(viewer, &view, judgement).await
 }
 
 horahora_web_services::services! {

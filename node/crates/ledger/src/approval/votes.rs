@@ -32,6 +32,9 @@ pub(super) struct Vote {
     reach: Reach,
     #[serde(default)]
     covers_earlier: bool,
+    /// A block of a video has the effect of an admin's rejection, but moderators may not undo it.
+    #[serde(default)]
+    is_block: bool,
 }
 
 /// The step and the subjects of a verdict or a block.
@@ -59,6 +62,7 @@ impl Vote {
             reason: reason.clone(),
             reach,
             covers_earlier,
+            is_block: matches!(body, Body::Block(_)),
         })
     }
 }
@@ -86,6 +90,11 @@ impl Votes {
         self.votes.retain(|vote| vote.by != *node);
     }
 
+    /// Whether a rejection was written as a block.
+    pub(super) fn has_block(&self, rejection: &belonging::Vote) -> bool {
+        self.votes.iter().any(|vote| vote.is_block && (vote.by, vote.at) == (rejection.by, rejection.at))
+    }
+
     pub(super) fn latest_time(&self) -> Option<Timestamp> {
         self.votes.iter().map(|vote| vote.at).max()
     }
@@ -99,7 +108,7 @@ impl Votes {
         step: Step,
     ) -> impl Iterator<Item = belonging::Vote> {
         self.votes.into_iter().filter_map(
-            move |Vote { by, role, at, ruling, reason, reach, covers_earlier }| {
+            move |Vote { by, role, at, ruling, reason, reach, covers_earlier, .. }| {
                 let is_before_appointment = appointments.get(&by).is_some_and(|since| at < *since);
                 let role = if is_before_appointment { role.min(Role::Member) } else { role };
                 let (is_admin, subject) =

@@ -1,5 +1,6 @@
 //! Approval of videos, creators and tags for a group.
 
+use horahora_accounts::Rank;
 use horahora_archive::requests::{Filter, Requests, ruling};
 use horahora_ledger::{catalogue::Catalogue, groups::View};
 use horahora_protocol::{
@@ -8,7 +9,7 @@ use horahora_protocol::{
     limits,
 };
 use horahora_system::{boxed, tasks::spawn_blocking};
-use horahora_user_actions::services::names::Names;
+use horahora_user_actions::services::{names::Names, visibility::Viewer};
 use horahora_web::tr;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -104,7 +105,7 @@ pub struct Judged {
     pub still_shown: u64,
     /// Number of the subjects that stay rejected after an approval or a reopening.
     pub still_rejected: u64,
-    /// Whether this node is an admin of the group, and can block them.
+    /// Whether the viewer can block them, as an admin on the node of one of the group's admins.
     pub may_block: bool,
     pub done: ActionText,
 }
@@ -123,13 +124,20 @@ impl Approvals {
     }
 
     #[boxed]
-    pub async fn judge(&self, view: &View, judgement: Judgement) -> Result<Judged, ApiError> {
+    pub async fn judge(&self, viewer: Viewer, view: &View, judgement: Judgement) -> Result<Judged, ApiError> {
         let Some(ruling) = ruling(&judgement.ruling) else {
             return Err(ApiError::bad("bad-verdict", "`ruling` must be approved, refused or open."));
         };
         let subjects = subjects(&judgement.videos, &judgement.creators, &judgement.tags)?;
         let (reason, step) = (judgement.reason.trim().to_owned(), step(&judgement.step)?);
-        let (group, may_block) = (view.id, self.catalogue.approvals().may_block(&view.id));
+        let (group, is_admin_node) = (view.id, self.catalogue.approvals().may_block(&view.id));
+        let may_block = is_admin_node && viewer.is(Rank::Admin);
+        // A verdict counts with the role of the node, so that of a moderator would replace the block.
+        for subject in subjects.iter().filter(|_| is_admin_node && !may_block) {
+            if self.catalogue.approvals().is_blocked(&group, subject)? {
+                return Err(admins_only(view));
+            }
+        }
         let key = match (ruling, judgement.earlier) {
             (Ruling::Approved, false) => "did-approve",
             (Ruling::Refused, false) => "did-refuse",
