@@ -6,6 +6,10 @@ use anyhow::{Context, Result};
 use clap::Args;
 use horahora_api::types::approvals::{Judged, Queue};
 use horahora_protocol::VideoId;
+use horahora_sources::{
+    anthology::{PartId, Place},
+    sites,
+};
 use serde_json::{Value, json};
 use url::form_urlencoded::byte_serialize;
 
@@ -68,7 +72,14 @@ pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> 
         (_, true) => "open",
         _ => "approved",
     };
-    let videos = client.video_ids(&args.videos).await?;
+    let mut videos = client.video_ids(&args.videos).await?;
+    if args.refuse {
+        // The link of a whole video on Bilibili finds only its first part. The node adds the others for the video's own ID.
+        let is_whole = |id: &VideoId| PartId::of(id).is_some_and(|part| part.place == Place::Whole);
+        let named = args.videos.iter().filter_map(|text| sites::of_text(text));
+        let wholes: Vec<_> = named.filter(|id| is_whole(id) && !videos.contains(id)).collect();
+        videos.extend(wholes);
+    }
     let mut body = json!({
         "group": group,
         "ruling": ruling,

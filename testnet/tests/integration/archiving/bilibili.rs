@@ -107,6 +107,12 @@ async fn each_part_is_archived_as_a_video_with_all_its_danmaku() {
     let effect =
         node.cli_json(&["block", link, "--reason=must-not-be-shown", "--group", "Club"]).await.unwrap();
     assert_eq!(effect["identical"][0]["id"], parts[1]["id"], "a block covers all parts: {effect}");
+    let judged = node.cli_json(&["approve", "--refuse", link, "--group", "Club"]).await.unwrap();
+    assert_eq!(judged["subjects"], 2, "a rejection covers all parts: {judged}");
+    let hide = json!({ "kind": "video", "id": parts[0]["id"], "action": "hide", "reason": "a letter" });
+    node.post("/api/v1/measures", &hide).await.unwrap().error_for_status().unwrap();
+    let measures = node.get_as_admin("/api/v1/measures").await.unwrap();
+    assert_eq!(measures["standing"].as_array().unwrap().len(), 2, "so does a local block: {measures}");
 }
 
 #[tokio::test]

@@ -128,19 +128,10 @@ impl Measures {
         });
     }
 
-    /// Applies a decision on this node, and sends it to other nodes if requested.
+    /// Applies decisions on this node, and sends them to other nodes if requested. The copies are counted only once afterwards.
     ///
     /// # Errors
-    /// If the reason is missing, or the decision could not be published.
-    #[boxed]
-    pub async fn decide(&self, decision: Decision) -> Result<(), MeasureError> {
-        self.decide_all(vec![decision]).await
-    }
-
-    /// Applies several decisions, and counts the copies only once afterwards.
-    ///
-    /// # Errors
-    /// As [`Measures::decide`]. The decisions before the failed one apply.
+    /// If a reason is missing, or a decision could not be published. The decisions before the failed one apply.
     #[boxed]
     pub async fn decide_all(&self, decisions: Vec<Decision>) -> Result<(), MeasureError> {
         let mut recorded = Ok(());

@@ -8,6 +8,8 @@ use horahora_protocol::{
     copying::{Exception, NoException},
     limits,
 };
+use horahora_sources::anthology::{PartId, Place, parts_of};
+use horahora_storage::db::{Store, StoreError};
 use horahora_system::{boxed, tasks::spawn_blocking};
 use horahora_user_actions::services::{names::Names, visibility::Viewer};
 use horahora_web::tr;
@@ -128,7 +130,10 @@ impl Approvals {
         let Some(ruling) = ruling(&judgement.ruling) else {
             return Err(ApiError::bad("bad-verdict", "`ruling` must be approved, refused or open."));
         };
-        let subjects = subjects(&judgement.videos, &judgement.creators, &judgement.tags)?;
+        let mut subjects = subjects(&judgement.videos, &judgement.creators, &judgement.tags)?;
+        if ruling == Ruling::Refused {
+            subjects = with_parts(&self.catalogue.store, subjects)?;
+        }
         let (reason, step) = (judgement.reason.trim().to_owned(), step(&judgement.step)?);
         let (group, is_admin_node) = (view.id, self.catalogue.approvals().may_block(&view.id));
         let may_block = is_admin_node && viewer.is(Rank::Admin);
@@ -187,6 +192,28 @@ pub(super) fn subjects(
     subjects.extend(creators.iter().cloned().map(|CreatorName { site, id }| Subject::Creator { site, id }));
     subjects.extend(tags.iter().map(|tag| Subject::tag(tag)));
     Ok(subjects)
+}
+
+/// Replaces the ID of a whole video on Bilibili by those of its known parts.
+fn with_parts(store: &Store, subjects: Vec<Subject>) -> Result<Vec<Subject>, StoreError> {
+    let (mut all, mut parts) = (Vec::new(), Vec::new());
+    for subject in subjects {
+        let known = if let Subject::Video(id) = &subject
+            && let Some(PartId { bvid, place: Place::Whole }) = PartId::of(id)
+        {
+            parts_of(store, &bvid)?
+        } else {
+            Vec::new()
+        };
+        all.extend(known.is_empty().then_some(subject));
+        parts.extend(known.into_iter().map(|part| Subject::Video(part.id)));
+    }
+    for part in parts {
+        if !all.contains(&part) {
+            all.push(part);
+        }
+    }
+    Ok(all)
 }
 
 /// The first subjects, for the moderation log.

@@ -95,8 +95,16 @@ impl Decisions {
             "lift" => Action::Lift,
             _ => return Err(ApiError::bad("bad-change", "The action must be hide, take-down or lift.")),
         };
+        let mut targets = vec![target.clone()];
         if let Target::Video(id) = &target {
             self.videos.get(caller.viewer(), id.as_str())?;
+            // A block covers the other parts of a video on Bilibili. It never weakens their own blocks, so a lift covers none.
+            let is_weaker = |part: &Target| {
+                self.measures.in_effect().of(part).map_or(Action::Lift, |measure| measure.action) < action
+            };
+            let parts = self.videos.parts(caller.viewer(), id)?;
+            let parts = parts.iter().map(|part| Target::Video(part.id.clone()));
+            targets.extend(parts.filter(|part| *part != target && is_weaker(part)));
         }
         let by = caller.name();
         let reason = new.reason.trim().to_owned();
@@ -110,8 +118,10 @@ impl Decisions {
         };
         let done =
             ActionText::new(|| tr(key).with("what", self.target_name(&target)).with("why", why(&reason)));
-        let decision = Decision { target, action, reason, by, tell: new.tell };
-        self.measures.decide(decision).await?;
+        let decision =
+            |target| Decision { target, action, reason: reason.clone(), by: by.clone(), tell: new.tell };
+        let decisions: Vec<_> = targets.into_iter().map(decision).collect();
+        self.measures.decide_all(decisions).await?;
         Ok(done)
     }
 
