@@ -8,7 +8,7 @@ use horahora_storage::{
 use horahora_system::{clock, identity};
 use serde::{Deserialize, Serialize};
 
-use super::{AccountError, INVITATIONS, Rank, SignUp};
+use super::{AccountError, INVITATIONS, Rank, SignUp, USERS};
 
 /// Length of a code in characters, which is 80 bits.
 const CODE: usize = 20;
@@ -41,9 +41,22 @@ impl Invitations {
 
     /// All valid invitations with their IDs.
     pub fn valid(&self) -> Result<Vec<(String, InvitationRow)>, StoreError> {
-        let all = self.store.scan(&INVITATIONS, b"", None, usize::MAX)?;
-        let now = clock::now();
-        Ok(all.into_iter().filter(|(_, row)| row.until > now).map(|(key, row)| (id_of(&key), row)).collect())
+        let mut valid = Vec::new();
+        for (key, row) in self.store.scan(&INVITATIONS, b"", None, usize::MAX)? {
+            if self.is_valid(&row)? {
+                valid.push((id_of(&key), row));
+            }
+        }
+        Ok(valid)
+    }
+
+    /// An invitation works only while its creator is an admin. A removed admin could otherwise return with a code of its own.
+    fn is_valid(&self, row: &InvitationRow) -> Result<bool, StoreError> {
+        let role = match &row.by {
+            Some(creator) => self.store.get(&USERS, creator.public_key())?.and_then(|user| user.allowed()),
+            None => Some(Rank::Admin),
+        };
+        Ok(role == Some(Rank::Admin) && row.until > clock::now() && row.uses > 0)
     }
 
     /// Revokes an invitation, given its ID or its code. Returns whether there was one.
@@ -79,7 +92,10 @@ impl Invitations {
             SignUp::Open | SignUp::Invited => {}
         }
         let key = session_key(&code);
-        let row = self.store.get(&INVITATIONS, &key)?.filter(|row| row.until > clock::now() && row.uses > 0);
+        let row = match self.store.get(&INVITATIONS, &key)? {
+            Some(row) if self.is_valid(&row)? => Some(row),
+            _ => None,
+        };
         let row = row.ok_or(AccountError::SignUpRefused(
             "This invitation is invalid or has expired. Ask for a new one.",
         ))?;

@@ -553,6 +553,19 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn an_invitation_works_only_while_its_creator_is_an_admin() {
+        let (accounts, _dir) = accounts();
+        let ada = accounts.make("ada", "correct horse", Rank::Admin).await.unwrap().id;
+        let code = accounts.invitations.create(Rank::Admin, 1, 7, Some(ada)).unwrap();
+        assert_eq!(accounts.invitations.valid().unwrap().len(), 1);
+        accounts.set_rank(&ada, Rank::Moderator).unwrap();
+        assert!(accounts.invitations.valid().unwrap().is_empty());
+        accounts.remove(&ada).await.unwrap();
+        let refused = accounts.sign_up("eve", "correct horse", &code).await;
+        assert!(matches!(refused, Err(AccountError::SignUpRefused(_))));
+    }
+
+    #[tokio::test]
     async fn a_new_password_ends_all_sessions() {
         let (accounts, _dir) = accounts();
         let ada = accounts.make("ada", "correct horse", Rank::Viewer).await.unwrap().id;
