@@ -125,6 +125,17 @@ async fn block_reaches_members_with_identical_files_and_can_be_undone() {
     admin.cli_json(&["block", "--tag=Clips", "--undo"]).await.unwrap();
     until_shown(&both, &["sm3", "sm4"], true).await;
 
+    // A moderator undoes its own rejection, but no block.
+    let moderator = Browser::invited(&admin, "mod", "moderator").await;
+    for (ruling, video, status) in [
+        ("refused", "niconico:sm4", StatusCode::SEE_OTHER),
+        ("approved", "niconico:sm4", StatusCode::SEE_OTHER),
+        ("approved", "niconico:sm2", StatusCode::FORBIDDEN),
+    ] {
+        let fields = [("do", ruling), ("group", group.as_str()), ("video", video)];
+        assert_eq!(moderator.form("/moderate", &fields).await.status(), status, "{ruling} {video}");
+    }
+
     // A member's approval does not lift a block, and neither does the member's later promotion.
     assert_has(output(&member, &["approve", "sm2", "--group", CLUB]).await, &["1 of 1 stay rejected"]);
     admin.cli_json(&["group", "role", &member.id().await.unwrap(), "admin", "--group", CLUB]).await.unwrap();

@@ -113,12 +113,16 @@ async fn a_removed_member_gets_nothing_from_a_restored_node() {
     owner.cli_json(&["group", "remove", "cellar"]).await.unwrap();
     until_members(&friend, 2).await;
     lose_and_restore(&mut owner, &friend).await;
+    let friend_id = friend.id().await.unwrap();
     friend.stop().await.unwrap();
     late.restart().await.unwrap();
     owner.restart().await.unwrap();
     owner.cli(&["nodes", "--add", &late.address().await.unwrap()]).await.unwrap();
     // Only the removed member can have sent the entries that admit the two.
     until_members(&owner, 2).await;
+    let refused =
+        owner.cli_json(&["group", "remove", &friend_id, "--group", GROUP, "--force"]).await.unwrap_err();
+    assert!(refused.to_string().contains("may lack entries"), "{refused}");
 
     let admin = Browser::admin(&owner).await;
     assert!(admin.get("/overview").await.html().await.contains(r#"value="stop-waiting""#));
