@@ -5,13 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    community::Feature,
-    copying::{About, Exception},
-    id::VideoId,
-    limits,
-    time::Timestamp,
-};
+use crate::{community::Feature, copying::Exception, id::VideoId, limits, time::Timestamp};
 
 /// The rules of a group. Any admin can change them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -243,13 +237,6 @@ impl Rules {
         let exceptions = self.exceptions.len() <= limits::EXCEPTIONS
             && self.exceptions.iter().all(|exception| exception.of.is_bounded());
         exceptions && self.categories.len() <= limits::CATEGORIES && self.categories.iter().all(fits)
-    }
-
-    /// The number of members that keep a copy of a video, in addition to the one that captured it.
-    #[must_use]
-    pub fn copies_of(&self, about: About<'_>) -> u32 {
-        let exception = self.exceptions.iter().find(|exception| exception.of.has(about));
-        exception.map_or(self.copies, |exception| exception.copies)
     }
 
     /// Whether the rules ask for copies of any video.

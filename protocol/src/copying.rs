@@ -21,7 +21,7 @@ pub struct Exception {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Scope {
-    /// Videos with this tag, in upper or lower case; at most [`limits::NAME_BYTES`].
+    /// Videos with this tag, in any case, width and kana; at most [`limits::NAME_BYTES`].
     Tag(String),
     /// Videos of a creator.
     Creator {
@@ -40,35 +40,7 @@ pub enum Scope {
     Video(VideoId),
 }
 
-/// The details of a video that decide how many copies are kept.
-#[derive(Debug, Clone, Copy)]
-pub struct About<'a> {
-    /// The video's id.
-    pub video: &'a VideoId,
-    /// The site's id of the creator.
-    pub creator: Option<&'a str>,
-    /// Its tags.
-    pub tags: &'a [String],
-    /// Addresses of the requests that list it.
-    pub requests: &'a [Cid],
-    /// Number of people who voted for it.
-    pub votes: u64,
-}
-
 impl Scope {
-    /// Whether a video matches.
-    #[must_use]
-    pub fn has(&self, about: About<'_>) -> bool {
-        match self {
-            Self::Tag(tag) => about.tags.iter().any(|its| its.to_lowercase() == tag.to_lowercase()),
-            Self::Creator { site, id } => about.video.site() == site && about.creator == Some(id),
-            Self::Site(site) => about.video.site() == site,
-            Self::Request(request) => about.requests.contains(request),
-            Self::Votes(votes) => about.votes >= *votes,
-            Self::Video(video) => about.video == video,
-        }
-    }
-
     /// Whether all texts are within their limits.
     #[must_use]
     pub fn is_bounded(&self) -> bool {
@@ -132,7 +104,7 @@ impl fmt::Display for Exception {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{approval::Rules, codec::Codec};
+    use crate::codec::Codec;
 
     #[test]
     fn text_forms_are_parsed_and_printed() {
@@ -164,37 +136,5 @@ mod tests {
         ] {
             assert!(wrong.parse::<Exception>().is_err(), "{wrong}");
         }
-    }
-
-    #[test]
-    fn the_first_matching_exception_counts() {
-        let (request, other) = (Cid::of(Codec::DagCbor, b"a request"), Cid::of(Codec::DagCbor, b"another"));
-        let exceptions = [
-            "0 site:youtube",
-            "5 tag:音mad",
-            "4 by:niconico/12",
-            "3 niconico:sm9",
-            &format!("7 request:{request}"),
-            "2 votes:10",
-        ];
-        let rules = Rules {
-            copies: 1,
-            exceptions: exceptions.map(|text| text.parse().unwrap()).into(),
-            ..Rules::default()
-        };
-        let tags = ["音MAD".to_owned()];
-        let copies = |video: &str, creator, tags| {
-            let video = video.parse().unwrap();
-            rules.copies_of(About { video: &video, creator, tags, requests: &[other], votes: 9 })
-        };
-        let video = "niconico:sm8".parse().unwrap();
-        let about = About { video: &video, creator: None, tags: &[], requests: &[other, request], votes: 12 };
-        assert_eq!(rules.copies_of(about), 7);
-        assert_eq!(rules.copies_of(About { requests: &[], ..about }), 2);
-        assert_eq!(copies("youtube:x", None, &tags), 0);
-        assert_eq!(copies("niconico:sm9", Some("12"), &tags), 5);
-        assert_eq!(copies("niconico:sm9", Some("12"), &[]), 4);
-        assert_eq!(copies("niconico:sm9", Some("13"), &[]), 3);
-        assert_eq!(copies("niconico:sm8", None, &[]), 1);
     }
 }

@@ -37,7 +37,7 @@ use super::{
     group_mirrors::{reports::MirrorReports, sources::MirrorSources},
     groups::{Groups, View, Visibility},
     measures::EffectiveMeasures,
-    sole_viewers,
+    scopes, sole_viewers,
     volunteer_reports::VolunteerReports,
     volunteering::Volunteering,
 };
@@ -442,7 +442,7 @@ impl Catalogue {
     /// Number of additional copies that a group's rules require for a video.
     pub fn copies_of(&self, rules: &Rules, video: &VideoRow) -> Result<u32, StoreError> {
         let tally = self.store.get(&TALLIES, video.id.as_str().as_bytes())?;
-        Ok(rules.copies_of(video.about(tally.map_or(0, |tally| tally.up))))
+        Ok(scopes::extra_copies(rules, video, tally.map_or(0, |tally| tally.up)))
     }
 
     /// Combined results of all storage checks of a member by members of this node's groups.

@@ -7,7 +7,6 @@
 pub use horahora_plan::mirror as rules;
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
-    copying::Scope,
     group::{GroupId, Role},
     group_mirror::{Adoption, Start, Terms},
 };
@@ -15,11 +14,11 @@ use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{ApprovalHold, CAPTURES, CaptureRow, Code, JobKey, JobRow, State, VideoRow},
 };
-use horahora_system::text::fold;
 
 use crate::{
     apply::requests,
     catalogue::{Catalogue, Transaction},
+    scopes,
 };
 
 pub mod index;
@@ -52,17 +51,11 @@ pub struct Mirror {
 }
 
 impl Mirror {
-    /// Whether the mirror's tags and creators include a video. A tag matches in all its spellings, as in searches and blocks.
+    /// Whether the mirror's tags and creators include a video.
     #[must_use]
     pub fn includes(&self, video: &VideoRow) -> bool {
-        let matches = |scope: &Scope| match scope {
-            Scope::Tag(tag) => {
-                let tag = fold(tag);
-                video.tags.iter().any(|one| fold(one) == tag)
-            }
-            other => other.has(video.about(0)),
-        };
-        self.start.scopes.is_empty() || self.start.scopes.iter().any(matches)
+        self.start.scopes.is_empty()
+            || self.start.scopes.iter().any(|scope| scopes::includes(scope, video, 0))
     }
 }
 

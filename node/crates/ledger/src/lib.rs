@@ -42,6 +42,7 @@ pub mod permits;
 pub mod public_groups;
 pub mod ratings;
 pub mod reuse;
+mod scopes;
 pub mod sole_viewers;
 pub mod source_rules;
 mod stored_entries;

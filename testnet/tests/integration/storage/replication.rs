@@ -204,7 +204,7 @@ async fn tagged_or_upvoted_videos_get_more_copies() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(
         dir.path(),
-        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["音MAD"])],
+        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["音ＭＡＤ"])],
     )
     .await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId,
     audit::Audited,
-    copying::About,
     entry::Capture,
     group::GroupId,
     manifest::{Manifest, Rendition, Segment},
@@ -199,13 +198,6 @@ impl VideoRow {
     #[must_use]
     pub fn is_withheld(&self) -> bool {
         self.manifest.is_none() && self.code.is_some_and(Code::is_withheld)
-    }
-
-    /// Properties that determine the number of copies, together with the votes for the video.
-    #[must_use]
-    pub fn about(&self, votes: u64) -> About<'_> {
-        let (creator, tags, requests) = (self.creator_id.as_deref(), &self.tags, &self.requests);
-        About { video: &self.id, creator, tags, requests, votes }
     }
 
     /// Creates the row of a video of which only the source is known.
