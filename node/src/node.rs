@@ -589,16 +589,20 @@ fn watch_network(state: &AppState, catalogue: &Catalogue, tasks: &Tasks) {
     let feeds_moved = state.feeds.moved();
     tasks.spawn("provide-all", async move { announcer.keep_announcing(feeds_moved).await });
     let (jobs, mut peers) = (state.jobs.clone(), state.net.peers_changed());
+    let mirrors = state.group_mirrors.clone();
     tasks.spawn("holders-come", async move {
-        let mut known = 0;
+        let mut known = Vec::<horahora_protocol::NodeId>::new();
         while peers.changed().await.is_ok() {
-            let now = peers.borrow_and_update().len();
-            if now > known
-                && let Err(error) = jobs.queue().retry_waiting_copies()
-            {
+            let now: Vec<_> = peers.borrow_and_update().keys().copied().collect();
+            let connected: Vec<_> = now.iter().copied().filter(|node| !known.contains(node)).collect();
+            known = now;
+            if connected.is_empty() {
+                continue;
+            }
+            let retried = jobs.queue().retry_waiting_copies();
+            if let Err(error) = mirrors.retry_jobs(connected).await.and(retried) {
                 tracing::error!("could not read the jobs: {error}");
             }
-            known = now;
         }
     });
 }

@@ -5,6 +5,7 @@
 //! - `statements` writes what other nodes cannot know: holds, offers and the posts of users.
 //! - `sources` follows the mirrored groups.
 //! - `jobs` creates the jobs that copy videos and their revisions, and counts the progress.
+//! - `holders` retries those jobs when a node with their video connects.
 //! - `manifests` keeps the source's manifest beside each stored copy, and makes that of the copy again if it is lost.
 //! - `reports` sends the progress to the sources.
 //!
@@ -25,7 +26,7 @@ use horahora_ledger::{
 };
 use horahora_net::FeedSync;
 use horahora_protocol::{
-    Cid,
+    Cid, NodeId,
     group::GroupId,
     group_mirror::{MAX_CAPTURES, MirrorChange, Progress},
     step_limit::StepLimit,
@@ -43,6 +44,7 @@ use crate::{
     jobs::{Deps, Jobs},
 };
 
+mod holders;
 mod jobs;
 mod manifests;
 mod removals;
@@ -128,6 +130,12 @@ impl GroupMirrors {
         index::catch_up(feeds, catalogue).await?;
         events.emit(Event::Nodes);
         Ok(())
+    }
+
+    /// Retries the jobs that wait for a video of these nodes, which have just connected.
+    #[boxed]
+    pub async fn retry_jobs(&self, connected: Vec<NodeId>) -> Result<(), StoreError> {
+        blocking(&self.0, move |parts| holders::retry_jobs(parts, &connected)).await
     }
 
     /// Finds out what the end of a mirror would delete.

@@ -3,6 +3,8 @@
 use horahora_protocol::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::MAX_OFFLINE_MS;
+
 /// Number of failed attempts after which a mirror takes another version of a video. Their growing pauses add up to three days.
 const ATTEMPTS_PER_VERSION: u32 = 18;
 
@@ -91,10 +93,15 @@ pub fn fate(facts: FateFacts) -> Fate {
 }
 
 /// Whether a mirror may copy anything but the latest revision of the shown capture. The same files lose nothing. Another
-/// version stays for good, so it must not replace one whose holders are only off for the night.
+/// version stays for good, so it must not replace one whose holders are only off for the night. Connections cause further
+/// attempts, so the age of the job counts too.
 #[must_use]
-pub fn may_substitute(has_same_files: bool, failed_attempts: u32) -> bool {
-    failed_attempts >= if has_same_files { 1 } else { ATTEMPTS_PER_VERSION }
+pub fn may_substitute(has_same_files: bool, failed_attempts: u32, waited_ms: u64) -> bool {
+    if has_same_files {
+        failed_attempts > 0
+    } else {
+        failed_attempts >= ATTEMPTS_PER_VERSION && waited_ms >= MAX_OFFLINE_MS
+    }
 }
 
 /// Whether a copy stays on its node after the end of its mirror. One from a private source would be beyond the reach of take-backs.
@@ -149,9 +156,10 @@ mod tests {
 
     #[test]
     fn another_version_is_copied_much_later_than_an_earlier_revision() {
-        assert!(!may_substitute(true, 0) && may_substitute(true, 1));
-        assert!(!may_substitute(false, ATTEMPTS_PER_VERSION - 1));
-        assert!(may_substitute(false, ATTEMPTS_PER_VERSION));
+        assert!(!may_substitute(true, 0, MAX_OFFLINE_MS) && may_substitute(true, 1, 0));
+        assert!(!may_substitute(false, ATTEMPTS_PER_VERSION - 1, MAX_OFFLINE_MS));
+        assert!(!may_substitute(false, ATTEMPTS_PER_VERSION, MAX_OFFLINE_MS - 1));
+        assert!(may_substitute(false, ATTEMPTS_PER_VERSION, MAX_OFFLINE_MS));
     }
 
     #[test]

@@ -56,7 +56,7 @@ impl CaptureJob {
             return Err(deleted_here());
         }
         if let Some(group) = group_mirrors::group_of_job(job) {
-            let needed = next_to_copy(&self.deps, &self.availability, &group, video, job.attempts).await?;
+            let needed = next_to_copy(&self.deps, &self.availability, &group, video, job).await?;
             let Some(needed) = needed else { return Ok(()) };
             return self
                 .peer_copier

@@ -23,7 +23,7 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::{Code, Failure, JobRow},
 };
-use horahora_system::boxed;
+use horahora_system::{boxed, clock};
 
 use super::{
     Deps,
@@ -65,7 +65,7 @@ pub(super) async fn next_to_copy(
     availability: &Availability,
     group: &GroupId,
     video: &VideoId,
-    failed_attempts: u32,
+    job: &JobRow,
 ) -> Result<Option<Candidate>, StoreError> {
     let catalogue = &deps.catalogue;
     let needed = needed_by(catalogue, group, video)?;
@@ -80,7 +80,11 @@ pub(super) async fn next_to_copy(
         let has_source = catalogue.holdings.is_stored(version)?
             || catalogue.reported_holders(version).iter().any(|node| deps.fetch.is_connected(node));
         if !has_source
-            || !may_substitute(version.has(&first.terms.copied), failed_attempts)
+            || !may_substitute(
+                version.has(&first.terms.copied),
+                job.attempts,
+                clock::now().ms_since(job.created),
+            )
             || is_excerpt(version.duration_ms, preferred_ms)
         {
             continue;
