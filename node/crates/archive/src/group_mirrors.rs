@@ -6,6 +6,7 @@
 //! - `sources` follows the mirrored groups.
 //! - `jobs` creates the jobs that copy videos and their revisions, and counts the progress.
 //! - `holders` retries those jobs when a node with their video connects.
+//! - `uncopied` requests the videos that no holder has sent after a takeover.
 //! - `manifests` keeps the source's manifest beside each stored copy, and makes that of the copy again if it is lost.
 //! - `reports` sends the progress to the sources.
 //!
@@ -52,6 +53,7 @@ mod reports;
 mod sources;
 mod statements;
 pub mod takeover;
+mod uncopied;
 
 /// Captures per entry.
 const ENTRY_CAPTURES: StepLimit = StepLimit::new("captures of a mirror change", MAX_CAPTURES, 1..=4);
@@ -237,6 +239,7 @@ async fn round(parts: &Arc<Parts>, scope: Arc<Scope>) -> anyhow::Result<bool> {
     if !catalogue.public_pause.is_on() {
         statements::publish(parts, &scope, &writable).await?;
         is_done &= statements::publish_posts(parts, &scope, &writable).await?;
+        uncopied::request(parts, &scope, &writable).await?;
         blocking(parts, move |parts| jobs::run(parts, &scope, &writable)).await?;
     }
     Ok(is_done)

@@ -31,6 +31,7 @@ mod statements;
 
 pub use search::Searcher;
 pub use statements::Announcer;
+pub(crate) use statements::details_of;
 
 /// This node's actions for each wanted video.
 const NOTES: Table<Note> = Table::named("wanted_notes");

@@ -104,6 +104,13 @@ pub fn may_substitute(has_same_files: bool, failed_attempts: u32, waited_ms: u64
     }
 }
 
+/// Whether a group that has taken over its source downloads a video that it could not copy. Another version has had its attempt
+/// by then.
+#[must_use]
+pub fn may_download(failed_attempts: u32, waited_ms: u64) -> bool {
+    may_substitute(false, failed_attempts.saturating_sub(1), waited_ms)
+}
+
 /// Whether a copy stays on its node after the end of its mirror. One from a private source would be beyond the reach of take-backs.
 #[must_use]
 pub fn outlasts_end(is_from_private: bool, is_in_use: bool) -> bool {
@@ -160,6 +167,13 @@ mod tests {
         assert!(!may_substitute(false, ATTEMPTS_PER_VERSION - 1, MAX_OFFLINE_MS));
         assert!(!may_substitute(false, ATTEMPTS_PER_VERSION, MAX_OFFLINE_MS - 1));
         assert!(may_substitute(false, ATTEMPTS_PER_VERSION, MAX_OFFLINE_MS));
+    }
+
+    #[test]
+    fn a_download_follows_the_attempt_at_another_version() {
+        assert!(!may_download(0, u64::MAX) && !may_download(ATTEMPTS_PER_VERSION, MAX_OFFLINE_MS));
+        assert!(!may_download(u32::MAX, MAX_OFFLINE_MS - 1));
+        assert!(may_download(ATTEMPTS_PER_VERSION + 1, MAX_OFFLINE_MS));
     }
 
     #[test]

@@ -35,6 +35,7 @@ mod missing;
 mod rules;
 mod survey;
 
+pub(super) use missing::may_request;
 pub use rules::Omission;
 pub use survey::{Size, Takeover};
 

@@ -241,7 +241,7 @@ fn has_title(video: &VideoRow) -> bool {
     video.title != video.id.as_str()
 }
 
-fn details_of(video: &VideoRow) -> WantedDetails {
+pub(crate) fn details_of(video: &VideoRow) -> WantedDetails {
     let creator = (video.creator.is_some() || video.creator_id.is_some()).then(|| Creator {
         name: video.creator.clone().unwrap_or_default(),
         id: video.creator_id.clone(),

@@ -12,6 +12,7 @@ use horahora_ledger::{
 use horahora_protocol::{
     VideoId,
     entry::{Body, Origin},
+    group::GroupId,
     request::RequestStatus,
     wanted::WantedDetails,
 };
@@ -96,13 +97,21 @@ fn lacking(deps: &Deps, mirror: &Mirror, id: &VideoId) -> Result<Lacking, StoreE
     let of_source = states.iter().rfind(|state| [*source, origin].contains(&state.group));
     let needs_site_state =
         of_source.is_some_and(|state| state.is_gone) && states.iter().all(|state| state.group != *group);
-    let is_settled = additions::known_requests(deps, group, id, &details.url)?.iter().any(|request| {
-        request.stand == RequestStatus::Removed
-            || local.as_ref().is_some_and(|video| video.requests.contains(&request.id))
-    });
-    let is_included = mirror.includes(&described);
+    let is_due = mirror.includes(&described) && may_request(deps, group, id, &details.url)?;
+    Ok(Lacking { needs_site_state, to_request: is_due.then_some(*details) })
+}
+
+/// Whether a link of the source names a video of a site that the group has not requested, nor removed from its requests.
+pub(crate) fn may_request(
+    deps: &Deps,
+    group: &GroupId,
+    id: &VideoId,
+    link: &str,
+) -> Result<bool, StoreError> {
+    let listed_by = deps.catalogue.video(id)?.map(|video| video.requests).unwrap_or_default();
+    let is_settled = additions::known_requests(deps, group, id, link)?
+        .iter()
+        .any(|request| request.stand == RequestStatus::Removed || listed_by.contains(&request.id));
     // Any member of the source can have written the link.
-    let has_site_link = has_public_original(id, &details.url) && check_link(&details.url).is_ok();
-    let to_request = (!is_settled && is_included && has_site_link).then_some(*details);
-    Ok(Lacking { needs_site_state, to_request })
+    Ok(!is_settled && has_public_original(id, link) && check_link(link).is_ok())
 }
