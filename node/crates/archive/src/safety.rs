@@ -621,10 +621,28 @@ impl Census<'_> {
             return None;
         }
         let seen = net.book().get(node).and_then(|row| row.last_seen());
-        // A follower may never connect to a node whose videos it gets through others.
-        let joined = || store.get(&GROUPS, &group.to_bytes()).ok()?.filter(|_| self.joined.contains(group));
-        let seen = seen.or_else(|| joined().map(|row| row.since))?;
+        let seen = match seen {
+            Some(seen) => seen,
+            None if self.joined.contains(group) => store.get(&GROUPS, &group.to_bytes()).ok()??.since,
+            None => return self.group_offline_ms(group),
+        };
         Some(self.safety.catalogue.absences.offline_ms(node, seen))
+    }
+
+    /// The time since this node last met any member of a group. A follower may never connect to an author whose videos it gets
+    /// through others, so such an author is absent only with the whole group.
+    fn group_offline_ms(&self, group: &GroupId) -> Option<u64> {
+        let Safety { catalogue, net, .. } = self.safety;
+        let view = catalogue.groups().get(group)?;
+        if net.peers_changed().borrow().keys().any(|node| view.group.counts(node)) {
+            return None;
+        }
+        let members = view.group.members.keys().filter(|node| view.group.counts(node));
+        let offline_ms = |node: &NodeId| {
+            let seen = net.book().get(node)?.last_seen()?;
+            Some(catalogue.absences.offline_ms(node, seen))
+        };
+        members.filter_map(offline_ms).min()
     }
 }
 

@@ -205,12 +205,13 @@ impl PublicWanted {
             return Ok(None);
         };
         let (local, described) = (catalogue.video(id)?, wanted::row_of(group, id, &details));
-        let mut is_archived = false;
+        let (mut is_archived, mut has_reports) = (false, false);
         for one in [group].into_iter().chain((origin != *group).then_some(&origin)) {
             let has_media =
                 local.as_ref().map(|video| catalogue.captures.has_media_in(video, one)).transpose()?;
             let archived = local.as_ref().filter(|_| has_media == Some(true));
             is_archived |= archived.is_some();
+            has_reports |= archived.is_some() && catalogue.groups().counts(one, &catalogue.me());
             if !wanted::belongs(catalogue, one, archived.unwrap_or(&described))? {
                 return Ok(None);
             }
@@ -230,11 +231,11 @@ impl PublicWanted {
             Some(state) if state.is_gone => Absence::Deleted,
             _ => Absence::NoFile,
         };
+        // Only members have the reports of all copies. Those of a mirror rely on their source's statement, as followers do.
+        let has_own_count = has_reports
+            || (is_archived && !details.is_lost && catalogue.groups().counts(group, &catalogue.me()));
         let is_missing = match &local {
-            // Only members have the reports of all copies.
-            Some(video) if is_archived && catalogue.groups().counts(group, &catalogue.me()) => {
-                self.safety.archive_state(video)? == Some(ArchiveState::Lost)
-            }
+            Some(video) if has_own_count => self.safety.archive_state(video)? == Some(ArchiveState::Lost),
             Some(video) if absence == Absence::Lost => {
                 details.is_lost
                     && !self.safety.is_stored_here(video)
