@@ -71,6 +71,8 @@ pub const ADDRESS_FILE: &str = "api-address";
 /// Exists while the node restarts itself, so that commands wait for it.
 pub(crate) const RESTART_FILE: &str = "restarting";
 
+/// Interval between the checks of the pause after a restore. Each may read all captures.
+const PUBLIC_PAUSE_INTERVAL: Duration = Duration::from_secs(3_600);
 /// Time limit for open changes and their report before the node stops. Container engines kill it after 10 s.
 const LAST_CHANGES: Duration = Duration::from_secs(4);
 /// Time limit for open requests when the node stops.
@@ -585,6 +587,7 @@ fn watch_network(state: &AppState, catalogue: &Catalogue, tasks: &Tasks) {
     horahora_net::open_network::start(state.net.clone(), state.config.settings.clone(), is_reviewed, tasks);
     horahora_net::announce_to_strangers(catalogue.announcer.open_dht.clone(), state.net.clone(), tasks);
     horahora_net::announce(catalogue.announcer.dht.clone(), state.net.clone(), tasks);
+    watch_public_pause(catalogue, tasks);
     let announcer = catalogue.announcer.clone();
     let feeds_moved = state.feeds.moved();
     tasks.spawn("provide-all", async move { announcer.keep_announcing(feeds_moved).await });
@@ -603,6 +606,21 @@ fn watch_network(state: &AppState, catalogue: &Catalogue, tasks: &Tasks) {
             if let Err(error) = mirrors.retry_jobs(connected).await.and(retried) {
                 tracing::error!("could not read the jobs: {error}");
             }
+        }
+    });
+}
+
+/// Ends the pause of public videos after a restore, once only absent nodes are awaited.
+fn watch_public_pause(catalogue: &Catalogue, tasks: &Tasks) {
+    let catalogue = catalogue.clone();
+    tasks.spawn("public-pause", async move {
+        while catalogue.public_pause.is_on() {
+            let copy = catalogue.clone();
+            let skip = move || copy.public_pause.skip_overdue(copy.groups(), &copy.absences);
+            if let Ok(Err(error)) = horahora_system::tasks::spawn_blocking(skip).await {
+                tracing::error!("could not check the pause of public videos: {error}");
+            }
+            tokio::time::sleep(PUBLIC_PAUSE_INTERVAL).await;
         }
     });
 }

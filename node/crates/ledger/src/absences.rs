@@ -71,6 +71,11 @@ impl Absences {
         state.members.get(node).copied().unwrap_or_default().offline_ms(seen, &state.uptime)
     }
 
+    /// The time for which this node has run since `since`, in milliseconds.
+    pub(crate) fn uptime_ms(&self, since: Timestamp) -> u64 {
+        self.current().uptime.ms_since(since)
+    }
+
     /// Whether the copies of such a node count only because this node did not run.
     #[must_use]
     pub fn is_in_doubt(&self, node: &NodeId, seen: Timestamp) -> bool {

@@ -1,4 +1,4 @@
-//! After a restore, strangers get no videos until the node has looked everywhere for later withdrawals.
+//! After a restore, strangers get no videos until the node has looked for later withdrawals.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -6,7 +6,7 @@ use std::{
 };
 
 use horahora_protocol::{
-    Cid, Codec, NodeId, NodeKey,
+    Cid, Codec, NodeId, NodeKey, Timestamp,
     group::{GroupId, Role},
 };
 use horahora_storage::{
@@ -17,7 +17,11 @@ use horahora_system::clock;
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 
-use crate::{apply::requests::is_local, groups::Groups};
+use crate::{
+    absences::{Absences, MAX_OFFLINE_MS},
+    apply::requests::is_local,
+    groups::Groups,
+};
 
 const PAUSE: Table<Awaited> = Table::named("meta");
 const PAUSE_KEY: &[u8] = b"public_pause";
@@ -32,11 +36,29 @@ pub struct Awaited {
     pub groups: Vec<(GroupId, Cid)>,
     /// Nodes that have not compared their feeds with this one.
     pub nodes: BTreeSet<NodeId>,
+    /// The public groups whose feeds another member has compared with this node, each with the time of the first comparison.
+    #[serde(default)]
+    compared: Vec<(GroupId, Timestamp)>,
 }
 
 impl Awaited {
     fn is_empty(&self) -> bool {
         self.groups.is_empty() && self.nodes.is_empty()
+    }
+
+    /// The former members, and all nodes once they have had the time in which an offline member's copies count.
+    fn overdue(
+        &self,
+        is_gone: impl Fn(&NodeId) -> bool,
+        uptime_ms: impl Fn(Timestamp) -> u64,
+    ) -> Vec<NodeId> {
+        let Some(latest) = self.compared.iter().map(|(_, at)| *at).max() else { return Vec::new() };
+        let has_waited = uptime_ms(latest) >= MAX_OFFLINE_MS;
+        self.nodes.iter().filter(|node| has_waited || is_gone(node)).copied().collect()
+    }
+
+    fn is_compared(&self, group: &GroupId) -> bool {
+        self.compared.iter().any(|(compared, _)| compared == group)
     }
 }
 
@@ -69,7 +91,11 @@ impl PublicPause {
             .filter(|(_, row)| !row.ignored && row.seen.0 > 0 && latest.ms_since(row.seen) < RECENT_MS)
             .filter_map(|(key, _)| Some(NodeId::from_public_key(key.try_into().ok()?)));
         let nodes = recent.chain(groups.fellows()).collect();
-        store.put(&PAUSE, PAUSE_KEY, &Awaited { groups: public.into_iter().collect(), nodes })
+        store.put(
+            &PAUSE,
+            PAUSE_KEY,
+            &Awaited { groups: public.into_iter().collect(), nodes, ..Awaited::default() },
+        )
     }
 
     /// The same, unless an earlier restore has decided about the pause.
@@ -112,6 +138,50 @@ impl PublicPause {
             awaited.nodes.retain(|awaited| Some(awaited) != node);
             awaited.groups.retain(|(group, _)| !groups.contains(group));
         })
+    }
+
+    /// Records that `node` has compared these groups with this node. Only a member speaks for a group.
+    pub(super) fn note_member(
+        &self,
+        groups: &Groups,
+        node: &NodeId,
+        compared: &[GroupId],
+    ) -> Result<(), StoreError> {
+        let public: Vec<_> = compared
+            .iter()
+            .copied()
+            .filter(|group| groups.is_public(group) && groups.counts(group, node))
+            .collect();
+        self.change(|awaited| {
+            for group in public {
+                if !awaited.is_empty() && !awaited.is_compared(&group) {
+                    awaited.compared.push((group, clock::now()));
+                }
+            }
+        })
+    }
+
+    /// Stops waiting for the nodes that may never return, if a member of each public group of this node has compared its feeds.
+    /// Those members show every video whose withdrawal they lack, so this node then shows nothing that its groups hide. This blocks.
+    pub fn skip_overdue(&self, groups: &Groups, absences: &Absences) -> Result<(), StoreError> {
+        let awaited = self.awaited();
+        if awaited.nodes.is_empty() {
+            return Ok(());
+        }
+        let fellows = groups.fellows();
+        let is_gone =
+            |node: &NodeId| !fellows.contains(node) && groups.any(|view| view.group.gone.contains_key(node));
+        let overdue = awaited.overdue(is_gone, |since| absences.uptime_ms(since));
+        if overdue.is_empty() {
+            return Ok(());
+        }
+        let mut public = published_in(&self.store, groups)?;
+        public.extend(own_manifests(&self.store, groups)?);
+        if !public.keys().all(|group| awaited.is_compared(group)) {
+            return Ok(());
+        }
+        tracing::info!(nodes = overdue.len(), "the pause of public videos no longer waits for absent nodes");
+        self.change(|awaited| awaited.nodes.retain(|node| !overdue.contains(node)))
     }
 
     /// Ends the pause, because an admin has checked the public videos.
@@ -162,6 +232,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn absent_nodes_are_skipped_only_after_a_member_has_compared_its_feeds() {
+        let [member, removed] = [1, 2].map(|n| NodeId::from_public_key([n; 32]));
+        let [group, other] = [b"a", b"b"].map(|name| Cid::of(Codec::DagCbor, name));
+        let one = vec![(group, Timestamp(0))];
+        for (compared, now, expected) in [
+            (vec![], 10 * MAX_OFFLINE_MS, vec![]),
+            (one.clone(), MAX_OFFLINE_MS - 1, vec![removed]),
+            (one, MAX_OFFLINE_MS, vec![member, removed]),
+            (vec![(group, Timestamp(0)), (other, Timestamp(1))], MAX_OFFLINE_MS, vec![removed]),
+        ] {
+            let awaited = Awaited { groups: Vec::new(), nodes: [member, removed].into(), compared };
+            let overdue = awaited.overdue(|node| *node == removed, |since| Timestamp(now).ms_since(since));
+            assert_eq!(overdue, expected, "{awaited:?}");
+        }
+    }
+
+    #[test]
     fn the_pause_needs_every_node_and_a_source_for_every_group() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).unwrap();
@@ -176,7 +263,11 @@ mod tests {
             (vec![(Some(friend), other), (None, group)], false),
         ] {
             store
-                .put(&PAUSE, PAUSE_KEY, &Awaited { groups: vec![(group, group)], nodes: [friend].into() })
+                .put(
+                    &PAUSE,
+                    PAUSE_KEY,
+                    &Awaited { groups: vec![(group, group)], nodes: [friend].into(), ..Awaited::default() },
+                )
                 .unwrap();
             let open = || PublicPause::open(store.clone()).unwrap();
             steps.iter().for_each(|(node, group)| open().confirm(node.as_ref(), &[*group]).unwrap());
