@@ -253,6 +253,7 @@ impl OutOfDate {
             |view: &View| is_gone(view, node) && view.group.gone.get(node) == Some(&Gone::Removed);
         let is_current = |group: &&GroupId| self.groups.get(group).is_none_or(|view| !is_removed(&view));
         let groups: Vec<_> = groups.iter().filter(is_current).copied().collect();
+        self.public_pause.note_member(&self.groups, node, &groups)?;
         self.public_pause.confirm(Some(node), &groups)?;
         let is_member =
             |group: &GroupId| self.groups.get(group).is_some_and(|view| view.group.role(node).is_some());
