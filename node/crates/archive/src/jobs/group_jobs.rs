@@ -24,6 +24,7 @@ use super::{
 
 const AFTER_RESTORE: &str = "This node was restored or rebuilt, and may lack your later takedowns. The download starts when a member of the group connects. Overview shows how to continue without one.";
 const DURING_PUBLIC_PAUSE: &str = "Public videos are paused, because this node was restored and may lack your later takedowns. To start the download, check the videos on the People page, and resume sharing.";
+const CATCHING_UP: &str = "This node is still receiving the changes of its group. New downloads wait for up to 30 minutes, because another member may already have the videos.";
 
 /// The jobs that a group divides among its members, as the claims task and the workers use them.
 #[derive(Debug)]
@@ -71,7 +72,7 @@ impl GroupJobs {
         Ok((if groups.is_empty() { vec![home] } else { groups }, class))
     }
 
-    /// The reason why a queued download or listing does not start in any of its groups after a restore.
+    /// The reason why a queued download or listing does not start in any of its groups: a restore, or entries that still arrive.
     pub(super) fn why_delayed(&self, job: &JobRow) -> Result<Option<Failure>, StoreError> {
         let is_claimed = matches!(job.key, JobKey::List { .. } | JobKey::Capture { .. })
             && !apply::requests::is_local(&job.url);
@@ -80,8 +81,10 @@ impl GroupJobs {
             return Ok(None);
         }
         let (groups, _) = self.groups_of(job)?;
-        if !groups.iter().all(|group| out_of_date.delays_downloads(group)) {
-            return Ok(None);
+        let others: Vec<_> = groups.iter().filter(|group| !out_of_date.delays_downloads(group)).collect();
+        if !others.is_empty() {
+            let is_catching_up = others.into_iter().all(|group| self.deps.feeds.is_catching_up(group));
+            return Ok(is_catching_up.then(|| Failure::new(Code::Transient, CATCHING_UP)));
         }
         let awaits_member = out_of_date.awaited_groups().iter().any(|group| groups.contains(group));
         Ok(Some(Failure::new(
