@@ -38,6 +38,8 @@ const MINUTE_MS: u64 = 63_000;
 /// First pause after a site has blocked this node. It doubles each time until a request of the refused kind succeeds.
 const FIRST_PAUSE_MS: u64 = 30_000;
 const MAX_PAUSE_MS: u64 = 8 * 3_600_000;
+/// Longest pause during an outage. Unlike a block, an outage does not last longer if the node retries.
+const MAX_OUTAGE_PAUSE_MS: u64 = 15 * 60_000;
 
 /// This node's usage of a site, as stored in [`SITES`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,6 +64,12 @@ pub struct SiteUsage {
     /// The links of the last two videos that the site gave to a guest, newest first. One of them may be the next that it refuses.
     #[serde(default)]
     last_videos: Vec<String>,
+    /// End of the pause for an outage. It is not stored, because the network is often back after a restart.
+    #[serde(skip)]
+    outage_until: Timestamp,
+    /// Number of such pauses since the last successful request.
+    #[serde(skip)]
+    outage_pauses: u32,
 }
 
 /// Sites block the later kinds first, and go on answering the earlier ones.
@@ -173,6 +181,11 @@ impl Pace {
         self.change(&key(options, url), |usage| usage.refuse(clock::now(), kind));
     }
 
+    /// Pauses the site of `url`, because the site or this node's network is down.
+    pub(super) fn start_outage_pause(&self, options: &SourceOptions, url: &str) {
+        self.change(&key(options, url), |usage| usage.note_outage(clock::now()));
+    }
+
     /// Records the cause of the pause that has just begun.
     pub(super) fn note_ended_session(&self, options: &SourceOptions, url: &str) {
         self.change(&key(options, url), |usage| usage.has_ended_session = true);
@@ -188,15 +201,16 @@ impl Pace {
     pub(super) fn end_pause(&self, options: &SourceOptions, url: &str) {
         let key = key(options, url);
         let now = clock::now();
-        if self.sites.lock().get(&key).is_some_and(|usage| usage.until > now) {
-            self.change(&key, |usage| usage.until = now);
+        if self.sites.lock().get(&key).is_some_and(|usage| usage.until.max(usage.outage_until) > now) {
+            self.change(&key, |usage| (usage.until, usage.outage_until) = (usage.until.min(now), now));
         }
     }
 
     /// Records a successful request. With `is_probe`, later refusals are compared with this video.
     pub(super) fn note_success(&self, options: &SourceOptions, url: &str, kind: RequestKind, is_probe: bool) {
         let key = key(options, url);
-        if is_probe || self.sites.lock().get(&key).is_some_and(|usage| usage.refusals > 0) {
+        let was_paused = |usage: &SiteUsage| usage.refusals > 0 || usage.outage_pauses > 0;
+        if is_probe || self.sites.lock().get(&key).is_some_and(was_paused) {
             self.change(&key, |usage| {
                 usage.accept(kind);
                 if is_probe {
@@ -276,6 +290,11 @@ impl SiteUsage {
             let why = format!("{name} is limiting requests. The node will retry in {pause}.");
             return closed(self.until, Code::RateLimited, why);
         }
+        if self.outage_until > now {
+            let pause = length(self.outage_until.ms_since(now));
+            let why = format!("{name} is down, or this node is offline. The node will retry in {pause}.");
+            return closed(self.outage_until, Code::Budget, why);
+        }
         let local = clock::local(now);
         if let Some(hours) = rules.hours
             && let Some(ms) = hours.opens_in_ms(local.ms)
@@ -323,6 +342,7 @@ impl SiteUsage {
     }
 
     fn accept(&mut self, kind: RequestKind) {
+        (self.outage_until, self.outage_pauses) = (Timestamp::default(), 0);
         if kind >= self.refused {
             (self.until, self.refusals, self.refused) = (Timestamp::default(), 0, RequestKind::List);
         }
@@ -341,6 +361,14 @@ impl SiteUsage {
         let pause = clock::growing_pause_ms(FIRST_PAUSE_MS, MAX_PAUSE_MS, self.refusals);
         self.until = now.plus_ms(clock::jittered(pause));
         self.refusals += 1;
+    }
+
+    fn note_outage(&mut self, now: Timestamp) {
+        if self.outage_until <= now {
+            let pause = clock::growing_pause_ms(FIRST_PAUSE_MS, MAX_OUTAGE_PAUSE_MS, self.outage_pauses);
+            self.outage_until = now.plus_ms(clock::jittered(pause));
+            self.outage_pauses += 1;
+        }
     }
 
     fn turn_day(&mut self, now: Timestamp) {
@@ -490,6 +518,21 @@ mod tests {
             usage.accept(RequestKind::List);
         }
         usage.accept(RequestKind::Details);
+        assert_eq!(usage, SiteUsage::default());
+    }
+
+    #[test]
+    fn an_outage_pauses_the_site_briefly_until_a_request_succeeds() {
+        let (mut usage, mut now) = (SiteUsage::default(), NOW);
+        for times in 0..12 {
+            usage.note_outage(now);
+            usage.note_outage(now);
+            let closed = usage.closed("example.org", &Rules::default(), now).unwrap();
+            let pause = (FIRST_PAUSE_MS << times).min(MAX_OUTAGE_PAUSE_MS);
+            assert!((pause..=pause * 3 / 2).contains(&closed.until.ms_since(now)), "{times}");
+            now = closed.until;
+        }
+        usage.accept(RequestKind::List);
         assert_eq!(usage, SiteUsage::default());
     }
 

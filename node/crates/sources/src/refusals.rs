@@ -1,5 +1,5 @@
-//! Decides whether a refusal concerns one video, or is a block of this node by the site. A block pauses the site, and is charged to
-//! no video.
+//! Decides whether a refusal concerns one video, or is an outage or a block of this node by the site. Both pause the site, and are
+//! charged to no video.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -37,11 +37,13 @@ pub(crate) struct RefusalRecords {
     probed: Arc<Mutex<BTreeMap<String, Timestamp>>>,
     /// The first link of each site whose media was denied since the last download.
     denied_media: Arc<Mutex<BTreeMap<String, String>>>,
+    /// The last link of each site that failed with a network or server error since the last successful request.
+    unreached: Arc<Mutex<BTreeMap<String, String>>>,
 }
 
 impl RefusalRecords {
     pub(crate) fn new(store: Store) -> Self {
-        Self { store, probed: Arc::default(), denied_media: Arc::default() }
+        Self { store, probed: Arc::default(), denied_media: Arc::default(), unreached: Arc::default() }
     }
 
     /// The time from which another unclear answer confirms the first one.
@@ -62,6 +64,16 @@ impl RefusalRecords {
     }
 }
 
+/// The result of reading a video that worked before.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Probe {
+    Works,
+    Blocked,
+    Unreachable,
+    /// There is no such video, or its failure may be its own.
+    Unclear,
+}
+
 /// Judges the results of one site's requests.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Refusals<'a>(pub(crate) &'a Ingest);
@@ -69,6 +81,7 @@ pub(crate) struct Refusals<'a>(pub(crate) &'a Ingest);
 impl Refusals<'_> {
     pub(crate) fn note_success(self, url: &str, kind: RequestKind) -> Result<(), Failure> {
         let is_video = kind > RequestKind::List;
+        self.0.refusals.unreached.lock().remove(&site::domain(url));
         if kind == RequestKind::Media {
             self.0.refusals.denied_media.lock().remove(&site::domain(url));
         }
@@ -98,13 +111,13 @@ impl Refusals<'_> {
                 let may_be_own = kind == RequestKind::Details
                     && failure.announced.is_none()
                     && self.0.pace.has_refused(&self.0.options(), url);
-                if may_be_own && self.gives_other_video(url).await == Some(true) {
+                if may_be_own && self.probe(url).await == Probe::Works {
                     return reworded(&failure, Code::Transient, OWN_REFUSAL);
                 }
                 self.pause(url, kind, failure)
             }
             Code::Forbidden | Code::Gone if failure.code == Code::Forbidden || is_unclear => {
-                if self.gives_other_video(url).await == Some(false) {
+                if self.probe(url).await == Probe::Blocked {
                     return self.pause(
                         url,
                         kind.max(RequestKind::Details),
@@ -112,6 +125,14 @@ impl Refusals<'_> {
                     );
                 }
                 if is_unclear { self.confirm(url, &failure) } else { failure }
+            }
+            Code::Transient => {
+                if !self.follows_other_failure(url) || self.probe(url).await != Probe::Unreachable {
+                    return failure;
+                }
+                self.0.pace.start_outage_pause(&self.0.options(), url);
+                // With this code, a job waits for the end of the pause and uses up no attempt.
+                Failure { code: Code::Budget, ..failure }
             }
             _ => failure,
         }
@@ -134,16 +155,16 @@ impl Refusals<'_> {
         }
     }
 
-    /// Reads the details of a video that worked before. `None` if there is none, or the answer shows neither a block nor its absence.
-    async fn gives_other_video(self, url: &str) -> Option<bool> {
+    /// Reads the details of a video that worked before.
+    async fn probe(self, url: &str) -> Probe {
         let ingest = self.0;
         let site = site::domain(url);
         if ingest.closed(url).is_some_and(|closed| closed.why.code == Code::RateLimited) {
-            return Some(false);
+            return Probe::Blocked;
         }
         let probed = ingest.refusals.probed.lock().get(&site).copied();
         if probed.is_some_and(|at| clock::steady().ms_since(at) < PROBE_VALID_MS) {
-            return Some(true);
+            return Probe::Works;
         }
         // The last video may have been deleted together with this one, so an old and famous one has the last word.
         let tested = TESTED_SITES.iter().find(|(name, link)| *name == site && *link != url);
@@ -152,17 +173,28 @@ impl Refusals<'_> {
             .other_video(&ingest.options(), url)
             .into_iter()
             .chain(tested.map(|(_, link)| (*link).to_owned()));
-        let mut gives_video = None;
+        let mut result = Probe::Unclear;
         for link in links.collect::<Vec<_>>() {
             let Err(failure) = self.read(&link).await else {
                 ingest.refusals.probed.lock().insert(site, clock::steady());
-                return Some(true);
+                return Probe::Works;
             };
             let is_block = matches!(failure.code, Code::RateLimited | Code::Forbidden)
                 || (tested.is_some() && failure.reason.starts_with(UNCLEAR));
-            gives_video = is_block.then_some(false);
+            result = match failure.code {
+                _ if is_block => Probe::Blocked,
+                // Another job may have paused the site meanwhile.
+                Code::Transient | Code::Budget => Probe::Unreachable,
+                _ => Probe::Unclear,
+            };
         }
-        gives_video
+        result
+    }
+
+    /// Records a network or server error. Returns whether the previous request had one too, for another link.
+    fn follows_other_failure(self, url: &str) -> bool {
+        let previous = self.0.refusals.unreached.lock().insert(site::domain(url), url.to_owned());
+        previous.is_some_and(|previous| previous != url)
     }
 
     async fn read(self, link: &str) -> Result<(), Failure> {

@@ -83,4 +83,14 @@ async fn download_is_retried_after_a_temporary_site_failure() {
     let done = node.settled(&again, &["done"]).await.unwrap();
     let first = node.settled(&id, &["done"]).await.unwrap();
     assert_eq!(first["id"], done["id"], "a deleted video can be requested again");
+
+    for video in ["fx5", "fx6", "fx7", "fx8"] {
+        fixture.set_error(video, Some("503"));
+    }
+    let request =
+        async |video: &str| node.request(&format!("{}/fixtube/watch/{video}", fixture.site())).await;
+    node.settled(&request("fx5").await.unwrap(), &["waiting"]).await.unwrap();
+    let path = format!("/api/v1/requests/{}", request("fx6").await.unwrap());
+    let is_paused = async || Ok(node.get_as_admin(&path).await?["code"] == "budget");
+    node.until("the outage pauses the site", is_paused).await.unwrap();
 }
