@@ -133,7 +133,8 @@ fn connections(services: &ConnectionList, viewer: Viewer) -> Result<Connections,
         connected: true,
         state: StateView::new("ok", "okc", tr("nodes-up")),
         version: concat!("Horahora ", env!("CARGO_PKG_VERSION")).to_owned(),
-        holds: holds(services.node_records.totals()),
+        // The totals include videos that other viewers may not see.
+        holds: if viewer.is_insider() { holds(services.node_records.totals()) } else { String::new() },
         ..NodeRow::default()
     };
     let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();

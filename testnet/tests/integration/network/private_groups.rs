@@ -151,6 +151,7 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
     assert!(refused(&group.a, "outsider").await > 0, "it is counted");
     let page = Html::new(group.a.bytes("/friends/connections").await.unwrap());
     assert!(page.contains("requests about groups that the sender is not in"), "{page}");
+    assert!(!page.contains("<dt>Stored</dt>"), "{page}");
 }
 
 #[tokio::test]
