@@ -383,11 +383,14 @@ impl Catalogue {
         let captures = self.store.scan(&CAPTURES, b"", None, usize::MAX)?;
         let mut with_media = BTreeSet::new();
         for (key, row) in captures {
-            if let Some(last) = row.revisions.last().copied()
-                && row.groups.contains(group)
-                && self.holdings.has_media(last).await?
-            {
-                with_media.insert(key);
+            if !row.groups.contains(group) {
+                continue;
+            }
+            for revision in row.revisions {
+                if self.holdings.has_media(revision).await? {
+                    with_media.insert(key);
+                    break;
+                }
             }
         }
         self.forget_except(group, &with_media)
