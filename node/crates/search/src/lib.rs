@@ -19,7 +19,7 @@ use horahora_ledger::{
     events::{Event, Events},
     group_mirrors,
     groups::Visibility,
-    keeping, listed_files, public_groups, sole_viewers,
+    keeping, listed_files, public_groups, sole_viewers, source_rules,
 };
 use horahora_protocol::{NodeId, VideoId, step_limit::StepLimit};
 use horahora_storage::{
@@ -733,7 +733,9 @@ impl Search {
 
     /// Whether a video is neither hidden nor waits for approval, and its visibility.
     fn audience(&self, row: &VideoRow) -> Result<(bool, Visibility), StoreError> {
-        let shown = row.unseen.is_none() && self.catalogue.measures().of_video(row)?.is_none();
+        let shown = row.unseen.is_none()
+            && self.catalogue.measures().of_video(row)?.is_none()
+            && source_rules::withheld(&self.catalogue, row)?.is_none();
         let visibility = horahora_ledger::viewing::of_video(&self.catalogue, row)?;
         Ok((shown, if shown { visibility } else { visibility.max(Visibility::Trusted) }))
     }

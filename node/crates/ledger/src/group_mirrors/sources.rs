@@ -4,30 +4,34 @@ use std::collections::BTreeSet;
 
 use horahora_protocol::group::GroupId;
 use horahora_storage::db::{Store, StoreError};
-use parking_lot::RwLock;
+use tokio::sync::watch;
 
 use super::rows::{self, MIRROR_DECISIONS_PREFIX};
 
 #[derive(Debug)]
-pub struct MirrorSources(RwLock<BTreeSet<GroupId>>);
+pub struct MirrorSources(watch::Sender<BTreeSet<GroupId>>);
 
 impl MirrorSources {
     pub(crate) fn open(store: &Store) -> Result<Self, StoreError> {
         let decisions = rows::decisions(store, MIRROR_DECISIONS_PREFIX)?;
-        Ok(Self(RwLock::new(decisions.iter().map(|row| row.other).collect())))
+        Ok(Self(watch::Sender::new(decisions.iter().map(|row| row.other).collect())))
     }
 
     #[must_use]
     pub fn contains(&self, group: &GroupId) -> bool {
-        self.0.read().contains(group)
+        self.0.borrow().contains(group)
     }
 
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.0.read().is_empty()
+        self.0.borrow().is_empty()
+    }
+
+    pub(crate) fn subscribe(&self) -> watch::Receiver<BTreeSet<GroupId>> {
+        self.0.subscribe()
     }
 
     pub(super) fn add(&self, source: GroupId) {
-        self.0.write().insert(source);
+        self.0.send_if_modified(|sources| sources.insert(source));
     }
 }

@@ -1,7 +1,9 @@
-//! Reports videos as changed when a rating or the setting `hide_adult` changes their visibility. Neither is in a row of the video.
+//! Reports videos as changed when their visibility changes without a change of their rows: by a rating, the setting `hide_adult`,
+//! or a group whose objections begin or cease to apply.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use horahora_protocol::group::GroupId;
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{CAPTURES, VIDEOS},
@@ -10,8 +12,9 @@ use horahora_system::{
     settings::LiveSettings,
     tasks::{Tasks, spawn_blocking},
 };
+use tokio::sync::watch::Receiver;
 
-use crate::{catalogue::Catalogue, ratings::RATINGS};
+use crate::{catalogue::Catalogue, ratings::RATINGS, volunteering::Offer};
 
 /// Call this before the search starts, so that its index misses no change.
 pub fn start(catalogue: &Catalogue, settings: &LiveSettings, tasks: &Tasks) {
@@ -25,6 +28,7 @@ pub fn start(catalogue: &Catalogue, settings: &LiveSettings, tasks: &Tasks) {
             report(&store, move |store| rated_videos(store, &keys)).await;
         }
     });
+    follow_sources(catalogue, tasks);
     let catalogue = catalogue.clone();
     tasks.spawn("hide-adult", async move {
         while settings.changed().await.is_ok() {
@@ -35,6 +39,39 @@ pub fn start(catalogue: &Catalogue, settings: &LiveSettings, tasks: &Tasks) {
             }
         }
     });
+}
+
+/// The objections of a group apply while this node volunteers for it, and once it is the source of a mirror.
+fn follow_sources(catalogue: &Catalogue, tasks: &Tasks) {
+    let (mut offers, mut mirrored) =
+        (catalogue.volunteering.subscribe(), catalogue.mirror_sources.subscribe());
+    let mut known = sources(&offers, &mirrored);
+    let store = catalogue.store.clone();
+    tasks.spawn("withheld-videos", async move {
+        loop {
+            let changed = tokio::select! {
+                changed = offers.changed() => changed,
+                changed = mirrored.changed() => changed,
+            };
+            if changed.is_err() {
+                return;
+            }
+            let current = sources(&offers, &mirrored);
+            if current != known {
+                known = current;
+                report(&store, |store| store.keys(&VIDEOS, None, usize::MAX)).await;
+            }
+        }
+    });
+}
+
+fn sources(
+    offers: &Receiver<BTreeMap<GroupId, Offer>>,
+    mirrored: &Receiver<BTreeSet<GroupId>>,
+) -> BTreeSet<GroupId> {
+    let mut all = BTreeSet::clone(&mirrored.borrow());
+    all.extend(offers.borrow().keys().copied());
+    all
 }
 
 async fn report(
