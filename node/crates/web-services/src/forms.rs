@@ -1,7 +1,7 @@
 //! The behaviour of all forms, which needs neither scripts nor work in a handler: a form takes effect once, asks its
 //! question first, saves only the changed fields, and keeps its input after a refusal (decision 0093).
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
 
 use axum::{
     Router,
@@ -203,7 +203,7 @@ impl Visit {
     async fn with_stored_values(&self, sent: &Submission) -> Vec<Field> {
         let Some(edits) = &sent.stamp.edits else { return sent.fields.clone() };
         let page = Page::parse(&self.load(&edits.address).await.unwrap_or_default());
-        match page.editing_form(self.uri.path()) {
+        match page.editing_form(self.uri.path(), &edits.subject) {
             Some(stored) => self.forms.touched.merge(&sent.fields, edits, stored),
             None => sent.fields.clone(),
         }
@@ -271,11 +271,16 @@ impl Visit {
     async fn stamped(&self, answer: Answer, source: &Source) -> Answer {
         let mut page =
             if stamp::has_forms(answer.body()) { Page::parse_forms(answer.body()) } else { Page::default() };
+        let mut loaded = BTreeMap::<String, Page>::new();
         for form in &mut page.forms {
             let Some(address) = form.edits().filter(|_| !self.is_get) else { continue };
             // The answer to a form can show input that is not stored, such as that of a preview.
-            let stored = Page::parse(&self.load(address).await.unwrap_or_default());
-            form.stored = stored.editing_form(form.action()).map(|stored| stored.controls.clone());
+            if !loaded.contains_key(address) {
+                let stored = Page::parse(&self.load(address).await.unwrap_or_default());
+                loaded.insert(address.to_owned(), stored);
+            }
+            let stored = loaded[address].editing_form(form.action(), form.subject());
+            form.stored = stored.map(|stored| stored.controls.clone());
         }
         answer.map(|html| stamp::add(&html, &page, source, self.account.as_deref()))
     }

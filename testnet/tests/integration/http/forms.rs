@@ -132,6 +132,12 @@ async fn a_form_takes_effect_once_asks_first_and_keeps_its_input_and_the_changes
     assert_ne!(open(&admin, &group).await.button(&["/budget"]).unwrap().value("budget"), Some(""));
     assert_eq!(open(&admin, "/people").await.button(&["do=rank"]).unwrap().value("rank"), Some(""));
 
+    let threshold = async || open(&admin, "/people").await.button(&["do=threshold"]).unwrap();
+    let stale = threshold().await;
+    click(&admin, &threshold().await.with("number", "7").unwrap()).await;
+    click(&admin, &stale).await;
+    assert_eq!(threshold().await.value("number"), Some("7"));
+
     // After Back, a page still has its first stamp.
     click(&admin, &stored.clone().with("total_copies", "6").unwrap()).await;
     click(&admin, &stored).await;

@@ -28,7 +28,8 @@ impl Touched {
     /// The submitted fields, in which the stored values replace those that the user has never changed on this page.
     pub(super) fn merge(&self, sent: &[Field], edits: &Edits, stored: &Form) -> Vec<Field> {
         let mut pages = self.0.lock();
-        let touched = pages.get_or_insert_mut(digest(&(&edits.page, stored.action())), BTreeSet::new);
+        let touched =
+            pages.get_or_insert_mut(digest(&(&edits.page, stored.action(), stored.subject())), BTreeSet::new);
         let (mut merged, fields) = (sent.to_vec(), defaults(&stored.controls));
         for control in editable(&stored.controls) {
             // The state without any value names the control.
@@ -88,7 +89,7 @@ mod tests {
         let shown = shown(&page(2, "checked", "a\nb").forms[0].controls);
         let sent = [("copies", "2"), ("text", "a\r\nb"), ("talk", "comments"), ("do", "save")];
         let sent = sent.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let edits = Edits { address: String::new(), page: String::new(), shown };
+        let edits = Edits { address: String::new(), subject: String::new(), page: String::new(), shown };
         let merged = Touched::default().merge(&sent, &edits, &page(3, "", "c").forms[0]);
         assert_eq!(encode(&merged), "do=save&copies=3&text=c");
     }
@@ -103,6 +104,7 @@ mod tests {
         let (closed, open, touched) = (page(""), page("checked"), Touched::default());
         let edits = |id: &str| Edits {
             address: String::new(),
+            subject: String::new(),
             page: id.to_owned(),
             shown: shown(&closed.forms[0].controls),
         };

@@ -96,8 +96,10 @@ impl Page {
     }
 
     /// The form that edits stored values through this path.
-    pub(super) fn editing_form(&self, path: &str) -> Option<&Form> {
-        self.forms.iter().find(|form| form.edits().is_some() && form.action() == path)
+    pub(super) fn editing_form(&self, path: &str, subject: &str) -> Option<&Form> {
+        self.forms
+            .iter()
+            .find(|form| form.edits().is_some() && form.action() == path && form.subject() == subject)
     }
 
     /// The form that can send these fields to this path, or else one that has only lost some of them since.
@@ -116,6 +118,11 @@ impl Form {
     /// The address of the page on which this form has the stored values, if it edits them.
     pub(super) fn edits(&self) -> Option<&str> {
         self.tag.get("data-edits")
+    }
+
+    /// Distinguishes the forms of a page that edit stored values through the same path.
+    pub(super) fn subject(&self) -> &str {
+        self.tag.get("data-subject").unwrap_or_default()
     }
 
     fn sends_to(&self, path: &str) -> bool {

@@ -49,6 +49,8 @@ pub(super) enum Source {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Edits {
     pub(super) address: String,
+    #[serde(default)]
+    pub(super) subject: String,
     /// The random value with which the page was rendered.
     pub(super) page: String,
     pub(super) shown: BTreeSet<String>,
@@ -203,6 +205,7 @@ fn stamp_of(form: &Form, source: &Source, account: Option<&str>, once: &str) -> 
         account: account.map(str::to_owned),
         edits: form.edits().map(|address| Edits {
             address: address.to_owned(),
+            subject: form.subject().to_owned(),
             page: once.to_owned(),
             shown: changes::shown(form.stored.as_ref().unwrap_or(&form.controls)),
         }),
