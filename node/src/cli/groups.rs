@@ -12,6 +12,7 @@ use horahora_api::types::{
 use horahora_ledger::feeds::membership::read_ticket;
 use horahora_protocol::{Cid, approval::Approve, group::Role, rendezvous::ReplyCode};
 use horahora_system::disk::size;
+use horahora_web_services::services::memberships::TicketPreview;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -595,9 +596,14 @@ fn print_rules(rules: &GroupRules) {
 async fn join(client: &Client, options: &Join, quiet: bool) -> Result<Value> {
     let Join { ticket, budget, encrypted_copies, yes: is_confirmed, .. } = options;
     let is_interactive = !quiet && is_interactive();
+    // The preview of a declined ticket names no encrypted copies, but another member may still accept the ticket.
+    let mut may_enable_unseen = false;
     if !quiet {
-        let preview = client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?;
-        print_preview(&parse(&preview)?, *encrypted_copies);
+        let response = client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?;
+        let preview: TicketPreview = parse(&response)?;
+        print_preview(&preview, *encrypted_copies);
+        may_enable_unseen = preview.declined
+            && preview.encrypted_copies.is_some_and(|sizes| encrypted_copies.or(sizes.enabled).is_none());
         print(match *budget {
             Some(bytes) => format!("This node stores at most {} for the group.", size(bytes)),
             None => "--budget SIZE limits the space that this node gives to the group.".to_owned(),
@@ -622,6 +628,11 @@ async fn join(client: &Client, options: &Join, quiet: bool) -> Result<Value> {
         let body = json!({ "ticket": ticket, "budget": budget, "encrypted_copies": encrypted_copies, "links": links });
         let response = client.post("/api/v1/groups/join", &body).await?;
         if parse::<Joined>(&response).is_ok_and(|joined| joined.state == "joined") {
+            if may_enable_unseen {
+                print(
+                    "If the group is private, encrypted copies are now on. `horahora encrypted off` turns them off.",
+                );
+            }
             return Ok(response);
         }
         let response: Waits = parse(&response)?;

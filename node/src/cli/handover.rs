@@ -164,7 +164,7 @@ pub(super) async fn wait(
 /// Prints the group of a ticket.
 pub(super) fn print_preview(preview: &TicketPreview, encrypted_copies: Option<bool>) {
     print_group(preview);
-    if let Some(sizes) = &preview.encrypted_copies {
+    if let Some(sizes) = preview.encrypted_copies.as_ref().filter(|_| !preview.declined) {
         super::encrypted_copies::print_sizes(sizes, encrypted_copies);
     }
 }
