@@ -23,7 +23,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-folders", "Imported folders"),
     ("health-followed", "Followed sources"),
     ("health-https", "HTTPS"),
-    ("health-kept", "Videos kept in the household"),
+    ("health-kept", "Videos kept on this node"),
     ("health-key", "Key"),
     ("health-large-deletion", "Large deletion"),
     ("health-later", "Files to import"),

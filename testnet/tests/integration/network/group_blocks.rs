@@ -176,7 +176,7 @@ async fn rejections_ask_about_earlier_videos_and_uploaders_are_told() {
     assert_has(imported, &["rejected by the group, so it stays in the household: Late clip"]);
     assert_has(output(&member, &["audience", "sm3"]).await, &["Club has rejected", "Only your household"]);
     let page = Browser::admin(&member).await.get(&watch("sm3")).await.html().await;
-    assert_has(page, &["Club has rejected this video, so it stays in the household"]);
+    assert_has(page, &["Club has rejected this video, so it stays on this node"]);
     write_audio_folder(kept.path(), &[("sm4", "Home clip", &["clips"])]).await;
     member.cli_json(&["import", kept.path().to_str().unwrap(), "--household"]).await.unwrap();
     let added = output(&member, &["group", "add-videos", CLUB, "--household", "--personal=yes"]).await;

@@ -204,7 +204,7 @@ async fn answer_offers(node: &Node, stranger: &Node, is_upgraded: bool) {
     );
     let admin = Browser::admin(node).await;
     let overview = admin.get("/overview").await.html().await;
-    assert!(overview.contains("Videos kept in the household"), "{overview}");
+    assert!(overview.contains("Videos kept on this node"), "{overview}");
     assert_eq!(overview.contains("Personal videos in groups"), is_upgraded);
     let club = node.group("Club").await.unwrap()["id"].take();
     let club = ("group", club.as_str().unwrap());

@@ -318,7 +318,7 @@ async fn the_first_ticket_asks_only_about_videos_from_sites() {
         ("videos", "yes"),
     ];
     let page = admin.form("/groups/invite", &form).await.html().await;
-    let questions = ["Videos from sites that only", "Subscriptions and lists of the household"];
+    let questions = ["Videos from sites that only", "Unshared subscriptions and lists"];
     assert!(questions.iter().all(|text| page.contains(text)) && !page.contains("wedding"), "{page}");
     assert!(!audiences(&node).await.contains("group"));
 

@@ -69,8 +69,9 @@ const NO_VIDEOS: &str = "The source has no videos that match the options of this
 const NO_NEW_VIDEOS: &str =
     "The subscription has no videos yet. New ones that match its options are archived automatically.";
 
-const REJECTED: &str = "The group has rejected some of these videos, so they stay in the household. Their pages show the reason.";
-const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
+const REJECTED: &str =
+    "The group has rejected some of these videos, so they stay on this node. Their pages show the reason.";
+const KEPT_AT_HOME: &str = "Videos that are not public on their site stay on this node. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
 const NOT_SHARED: &str = "The group lacks videos that this node has for a narrower audience. To share one, use its page, or run `horahora audience VIDEO --group NAME`.";
 
 /// A request as the API returns it.

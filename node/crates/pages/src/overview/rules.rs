@@ -13,13 +13,8 @@ use crate::safety;
 /// Checks that other facts replace. A friend who is offline for a night needs no action.
 const REPLACED_CHECKS: [&str; 4] = ["Copies", "Lost videos", "Other nodes", "Overwritten videos"];
 /// Checks whose warnings are only advice.
-const ADVICE_CHECKS: [&str; 5] = [
-    "Videos kept in the household",
-    "Unwatched folders",
-    "From outside",
-    "Copies for friends",
-    "Reverse proxy",
-];
+const ADVICE_CHECKS: [&str; 5] =
+    ["Videos kept on this node", "Unwatched folders", "From outside", "Copies for friends", "Reverse proxy"];
 /// Checks that warn on every new node, although it has nothing to lose yet.
 const CHECKS_FOR_VIDEOS: [&str; 3] = ["Other nodes", "Backup", "Recovery phrase"];
 
@@ -306,7 +301,7 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         "Followed sources" => ("todo-show", "/downloads?filter=subscriptions"),
         "Stalled work" => ("todo-show", "/downloads?filter=active"),
         "Open sign-up" => ("step-review", "/people#access"),
-        "Restore" | "Videos kept in the household" | "Personal videos in groups" | "New links" => {
+        "Restore" | "Videos kept on this node" | "Personal videos in groups" | "New links" => {
             ("step-review", "/people#public")
         }
         _ => ("todo-log", "/settings?section=logs"),
