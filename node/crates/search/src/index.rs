@@ -1,7 +1,7 @@
 //! The search index on disk, which uses tantivy.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ops::{Bound, Range},
     path::{Path, PathBuf},
     sync::Arc,
@@ -69,7 +69,7 @@ const MAX_DELETED_SHARE: f32 = 0.3;
 pub(super) struct SearchIndex {
     pub(super) fields: Fields,
     pub(super) reader: Opaque<IndexReader>,
-    /// None after a failure, which may have ended the writer's threads.
+    /// None after a failure, which may have ended the writer's threads. Otherwise the reader has the last commit.
     writer: Opaque<Mutex<Option<IndexWriter>>>,
     dir: PathBuf,
     /// For each visibility, a version of the index and its number of visible videos.
@@ -139,10 +139,12 @@ impl SearchIndex {
     /// Replaces or deletes documents by key. The changes are visible to searches when this returns.
     pub(super) fn put(&self, changes: &[(u64, Option<Document>)]) -> Result<(), TantivyError> {
         let mut kept = self.writer.lock();
-        let mut writer = kept.take().map_or_else(|| new_writer(self.reader.searcher().index()), Ok)?;
+        let restart = || self.reader.reload().and_then(|()| new_writer(self.reader.searcher().index()));
+        let mut writer = kept.take().map_or_else(restart, Ok)?;
         self.write(&mut writer, changes)?;
+        self.reader.reload()?;
         *kept = Some(writer);
-        self.reader.reload()
+        Ok(())
     }
 
     fn write(&self, writer: &mut IndexWriter, all: &[(u64, Option<Document>)]) -> Result<(), TantivyError> {
@@ -157,14 +159,18 @@ impl SearchIndex {
         }
         policy.set_del_docs_ratio_before_merge(if removes { f32::MIN_POSITIVE } else { MAX_DELETED_SHARE });
         writer.set_merge_policy(Box::new(policy));
-        let searcher = self.reader.searcher();
+        let (searcher, mut written) = (self.reader.searcher(), BTreeSet::new());
         for (key, document) in all {
             let term = Term::from_field_u64(self.fields.key, *key);
+            let (is_indexed, is_repeated) = (searcher.doc_freq(&term)? > 0, !written.insert(*key));
             // The commit reads the same bytes in a thread whose panic ends the process, so damage must show here first.
-            if searcher.doc_freq(&term)? > 0 {
+            if is_indexed {
                 searcher.search(&exact(term.clone()), &DocSetCollector)?;
             }
-            writer.delete_term(term);
+            // Each deletion takes over 1 kB until the running merges have ended, and is looked up in every segment.
+            if is_indexed || is_repeated {
+                writer.delete_term(term);
+            }
             if let Some(document) = document {
                 writer.add_document(self.fields.document(*key, document))?;
             }
@@ -837,6 +843,21 @@ pub(super) mod tests {
             (found(&again, &of("teapot")), again.fingerprints().unwrap().len()),
             ("sm1".to_owned(), 4)
         );
+    }
+
+    #[test]
+    fn a_document_that_the_reader_lacks_is_replaced() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = SearchIndex::open(dir.path()).unwrap();
+        let change = |title: &str| (number(b"youtube:t2"), Some(document("youtube:t2", title, &[], 1)));
+        // A write that fails after its commit leaves no writer and an old reader.
+        let mut writer = index.writer.lock().take().unwrap();
+        index.write(&mut writer, &[change("Kettle"), change("Piano")]).unwrap();
+        drop(writer);
+        let other = new_reader(index.reader.searcher().index()).unwrap();
+        assert_eq!(other.searcher().num_docs(), 1);
+        index.put(&[change("Organ")]).unwrap();
+        assert_eq!([found(&index, &of("piano")), found(&index, &of("organ"))], ["", "t2"]);
     }
 
     #[test]
