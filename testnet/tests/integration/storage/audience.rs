@@ -223,6 +223,37 @@ async fn wanted_videos_move_to_the_group() {
 }
 
 #[tokio::test]
+async fn a_moved_subscription_neither_narrows_nor_pauses_that_of_another_member() {
+    const TAG: &str = "https://www.nicovideo.jp/tag/CLUB_2";
+    let fixture = fixture().await.unwrap();
+    let (owner, friend) = tokio::join!(start(&fixture), start(&fixture));
+    for node in [&owner, &friend] {
+        output(node, &["pause"]).await;
+    }
+    let requests = async |node: &Node| {
+        node.get_as_admin("/api/v1/requests").await.unwrap()["items"].as_array().unwrap().clone()
+    };
+    create_group(&owner, &["Friends", "--private"]).await;
+    output(&owner, &["follow", TAG, "--all", "--group", "Friends", "--without-tags", "spam"]).await;
+    let shared = requests(&owner).await.remove(0);
+    output(&friend, &["follow", TAG, "--title", "piano"]).await;
+    let own = requests(&friend).await.remove(0);
+    output(&friend, &["downloads", "pause", own["id"].as_str().unwrap()]).await;
+    join(&friend, &owner).await;
+    let has_arrived =
+        async || Ok(requests(&friend).await.iter().any(|request| request["options"] == shared["options"]));
+    friend.until("the group's subscription has arrived", has_arrived).await.unwrap();
+
+    assert_eq!(friend.cli_json(&["group", "add-videos"]).await.unwrap()["requests"], 1);
+    friend
+        .until("the subscription has moved", async || Ok(requests(&friend).await.len() == 1))
+        .await
+        .unwrap();
+    let moved = requests(&friend).await.remove(0);
+    assert_eq!((&moved["stand"], &moved["options"]), (&json!("active"), &shared["options"]));
+}
+
+#[tokio::test]
 async fn the_overview_of_sharing_names_public_groups() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();

@@ -10,10 +10,16 @@ use horahora_ledger::{
     feeds::FeedsError,
     filters::filtered_options,
 };
-use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
+use horahora_protocol::{
+    Cid, VideoId,
+    filter::FilteredOptions,
+    group::GroupId,
+    request::{Options, RequestStatus},
+};
+use horahora_sources::standard_link;
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{Code, JobKey, REQUEST_VIDEOS, VideoRow},
+    tables::{Code, JobKey, REQUEST_VIDEOS, RequestRow, VideoRow},
 };
 use horahora_system::secrets::has_secret;
 use tokio::time::timeout;
@@ -168,7 +174,13 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
     }
     // The user has confirmed the move, so an earlier Household must not outrank the group.
     sharing.audience.forget_choice(&old, group)?;
-    let options = filtered_options(&old);
+    let (options, may_pause) = match shared_request(sharing, &old, group)? {
+        Some(shared) => (
+            widened(filtered_options(&shared), &requests::options_of(&old)),
+            shared.stand == RequestStatus::Paused,
+        ),
+        None => (filtered_options(&old), true),
+    };
     let new = match sharing.requests.submit(&old.url, group, |_| Ok::<_, RequestError>(options.clone())).await
     {
         Err(RequestError::Source(error)) => {
@@ -192,7 +204,7 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
     if is_own && !old.taken.is_empty() {
         sharing.requests.inherit_taken(&new, old.taken.iter().cloned().collect()).await?;
     }
-    if old.stand == RequestStatus::Paused && is_own {
+    if old.stand == RequestStatus::Paused && is_own && may_pause {
         sharing.requests.change(&new, Some(RequestStatus::Paused), None).await?;
     }
     // A request with a secret link stays on this node. Only its videos go to the group.
@@ -204,6 +216,26 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
         sharing.requests.change(&old.id, Some(RequestStatus::Removed), None).await?;
     }
     Ok(())
+}
+
+/// The group's request for the same link, if another member wants it.
+fn shared_request(
+    sharing: &Sharing,
+    moved: &RequestRow,
+    group: RequestGroup,
+) -> Result<Option<RequestRow>, StoreError> {
+    let (me, links) = (sharing.feeds.me(), [moved.url.clone(), standard_link(&moved.url)]);
+    let found = sharing.requests.for_any(&links, group.id().as_slice())?;
+    Ok(found.filter(|row| row.by.iter().chain(&row.subscribers).any(|node| *node != me)))
+}
+
+/// The options of a request that other members rely on. Like a new subscriber, a moved request adds only later or earlier videos.
+fn widened(mut shared: FilteredOptions, moved: &Options) -> FilteredOptions {
+    shared.options.follow |= moved.follow;
+    if moved.since.is_none() && moved.newest.is_none() {
+        (shared.options.since, shared.options.newest) = (None, None);
+    }
+    shared
 }
 
 /// The listing that has moved a request ended before its videos, and another member may make the next one as a guest.
