@@ -363,12 +363,16 @@ impl Groups {
         self.get(group).is_some_and(|view| view.group.counts(node))
     }
 
+    /// The public group with which this node started.
+    pub(crate) fn home(&self) -> Option<GroupId> {
+        self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten().map(|own| own.group)
+    }
+
     /// Groups that this node created or joined. Its own public one is the last.
     #[must_use]
     pub fn joined(&self) -> Vec<GroupId> {
-        let home = self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten().map(|own| own.group);
         let rows = self.store.scan(&OWN_FEEDS, b"", None, usize::MAX).unwrap_or_default();
-        rows.into_iter().filter(|(_, own)| !own.left).map(|(_, own)| own.group).chain(home).collect()
+        rows.into_iter().filter(|(_, own)| !own.left).map(|(_, own)| own.group).chain(self.home()).collect()
     }
 
     /// Whether any of these groups allows this type of interaction with its videos. Without groups it is allowed.
@@ -403,8 +407,7 @@ impl Groups {
     /// Whether this node chose to join a group and has not left it, whatever role it has now.
     pub(crate) fn has_own_feed(&self, view: &View) -> bool {
         let own = || self.store.get(&OWN_FEEDS, &view.id.to_bytes()).ok().flatten();
-        let home = || self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten();
-        own().is_some_and(|own| !own.left) || home().is_some_and(|own| own.group == view.id)
+        own().is_some_and(|own| !own.left) || self.home() == Some(view.id)
     }
 
     /// Whether this node has joined a group and is known to have no place in it, although it neither left nor was removed.

@@ -164,6 +164,23 @@ async fn no_visitor_gets_a_video_that_was_rejected_before_it_arrived() {
 }
 
 #[tokio::test]
+async fn takedown_also_hides_a_video_that_was_public_before_it_moved_to_the_group() {
+    let fixture = fixture().await.unwrap();
+    let admin = start(&fixture).await;
+    import(&admin, "--public", "sm1", "old").await;
+    create_group(&admin, &["Fans", "--public"]).await;
+    output(&admin, &["audience", "niconico:sm1", "--group", "Fans"]).await;
+    for (option, shown) in [
+        ("--reason=must-not-be-shown", [].as_slice()),
+        ("--undo", ["sm1"].as_slice()),
+        ("--reason=does-not-belong", ["sm1"].as_slice()),
+    ] {
+        output(&admin, &["block", "sm1", option]).await;
+        until_shown(&[&admin], option, &["sm1"], shown).await;
+    }
+}
+
+#[tokio::test]
 async fn changes_of_a_review_keep_its_decisions() {
     let fixture = fixture().await.unwrap();
     let (admin, member) = tokio::join!(start(&fixture), start(&fixture));

@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, sync::atomic::Ordering};
 
 use horahora_protocol::{
     Cid, Timestamp,
-    approval::Step,
-    belonging::Belonging,
+    approval::{Reach, Step},
+    belonging::{Belonging, Vote},
     group::{GroupId, Role},
 };
 use horahora_storage::{
@@ -54,6 +54,14 @@ impl Approvals {
                 found = own.map(|own| Exclusion { group: *group, stays_at_home: false, ..own }).or(found);
             }
             all.extend(found);
+        }
+        // A video that moves to a public group also stays in the group with which this node started. Users do not see that
+        // group, so it must not show the video after a takedown.
+        if let Some(takedown) = self.takedown_of_shared(batch, video, &all)?
+            && let Some(home) = self.groups.home().filter(|home| groups.contains(home))
+            && all.iter().all(|one| one.group != home)
+        {
+            all.push(Exclusion { group: home, stays_at_home: false, ..takedown });
         }
         Ok(all)
     }
@@ -124,6 +132,27 @@ impl Approvals {
                 && found.rejected_since.is_some()
             {
                 return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The exclusion with which an admin of a public group has stopped a video everywhere, after this node gave it to the group.
+    fn takedown_of_shared(
+        &self,
+        batch: &Batch,
+        video: &VideoRow,
+        exclusions: &[Exclusion],
+    ) -> Result<Option<Exclusion>, StoreError> {
+        for one in exclusions {
+            if one.group == one.decided_in
+                && self.groups.is_public(&one.group)
+                && self.captures_in(batch, &one.group, video)?.iter().any(|(_, row)| row.by.is_none())
+                && let Belonging::Rejected(Vote { is_admin: true, reach: Reach::Everywhere, at, .. }) =
+                    self.belonging(batch, Step::Show, &one.group, video)?
+                && one.rejected_since == Some(at)
+            {
+                return Ok(Some(one.clone()));
             }
         }
         Ok(None)
