@@ -8,7 +8,7 @@ use horahora_testnet::{
     ports::fixed_address,
     stored::{files_in, until_idle},
 };
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -161,6 +161,39 @@ async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
     set_budget(attic, None).await;
     attic.settled(&third, &["done"]).await.unwrap();
     assert_eq!((stored(barn, "fxt", 3).await, fixture.served("fxt3")), (vec![1, 2], 1));
+}
+
+#[tokio::test]
+async fn a_member_starts_no_download_during_its_handover() {
+    let fixture = fixture().await.unwrap();
+    let nodes = members(&fixture, &["attic", "barn"]).await;
+    let [attic, barn] = &nodes[..] else { unreachable!() };
+    let link = |n: u64| format!("{}/fixtube/watch/fxt{n}", fixture.site());
+    // The handover cannot end, and only the leaving member has space for downloads.
+    set_budget(attic, Some(0)).await;
+    let first = request_in_group(barn, &link(1)).await;
+    barn.settled(&first, &["done"]).await.unwrap();
+    until_idle(barn).await.unwrap();
+    let group = format!("/api/v1/groups/{}", group_id(barn).await);
+    let leaving = barn.post(&format!("{group}/leave?wait_s=0"), &json!({})).await.unwrap();
+    assert_eq!(leaving.status(), StatusCode::ACCEPTED);
+
+    let mut requests = Vec::new();
+    for n in [2, 3] {
+        let request = request_in_group(barn, &link(n)).await;
+        let waits = async || {
+            let status = request_status(barn, &request).await;
+            Ok(status["reason"].as_str().is_some_and(|reason| reason.contains("handing over its videos")))
+        };
+        barn.until("the download waits for another member", waits).await.unwrap();
+        requests.push(request);
+    }
+    assert_eq!((fixture.served("fxt2"), fixture.served("fxt3")), (0, 0));
+
+    let handover = format!("{group}/members/{}/handover", barn.id().await.unwrap());
+    let cancelled = Browser::admin(barn).await.send(Method::DELETE, &handover, &json!({})).await;
+    assert_eq!(cancelled.status(), StatusCode::OK);
+    barn.settled(&requests[0], &["done"]).await.unwrap();
 }
 
 async fn start(fixture: &Fixture, name: &str) -> Node {

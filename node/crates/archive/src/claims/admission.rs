@@ -1,4 +1,4 @@
-//! Leaves the jobs of a group to other members while this node cannot use their site, or has no space for them.
+//! Leaves the jobs of a group to other members while this node cannot use their site, has no space for them, or is leaving.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,10 @@ impl Admission {
         has_jobs: bool,
         now: Timestamp,
     ) -> Option<Timestamp> {
-        let lacks_space = gate.purpose.is_some_and(|purpose| {
+        let declines = gate.purpose.is_some_and(|purpose| {
+            if self.jobs.group_jobs().is_leaving(group) {
+                return true;
+            }
             let rooms = self.rooms(group);
             // The jobs of a mirror report their own sizes.
             if has_jobs && purpose != Purpose::Mirror {
@@ -44,7 +47,7 @@ impl Admission {
             }
         });
         let opens = on_steady_clock(now, self.jobs.group_jobs().opens(gate.kind, &gate.site));
-        Some(opens).filter(|opens| *opens > now).max(lacks_space.then(|| now.plus_ms(FULL_DISK_MS)))
+        Some(opens).filter(|opens| *opens > now).max(declines.then(|| now.plus_ms(FULL_DISK_MS)))
     }
 
     /// Whether the size of a job is known, and this node has no space for it.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{apply, group_mirrors};
+use horahora_ledger::{apply, group_mirrors, handovers};
 use horahora_net::claims::Ended;
 use horahora_protocol::{Timestamp, claim::Kind, entry, group::GroupId};
 use horahora_storage::{
@@ -25,6 +25,8 @@ use super::{
 const AFTER_RESTORE: &str = "This node was restored or rebuilt, and may lack your later takedowns. The download starts when a member of the group connects. Overview shows how to continue without one.";
 const DURING_PUBLIC_PAUSE: &str = "Public videos are paused, because this node was restored and may lack your later takedowns. To start the download, check the videos on the People page, and resume sharing.";
 const CATCHING_UP: &str = "This node is still receiving the changes of its group. New downloads wait for up to 30 minutes, because another member may already have the videos.";
+const LEAVING: &str =
+    "This node is handing over its videos, so the other members do the downloads of its group.";
 
 /// The jobs that a group divides among its members, as the claims task and the workers use them.
 #[derive(Debug)]
@@ -72,7 +74,15 @@ impl GroupJobs {
         Ok((if groups.is_empty() { vec![home] } else { groups }, class))
     }
 
-    /// The reason why a queued download or listing does not start in any of its groups: a restore, or entries that still arrive.
+    /// Whether this node hands over its videos in a group. It then starts no downloads for the group, because each one is a further
+    /// video that only this node has, and the handover would last as long as the queue.
+    pub(crate) fn is_leaving(&self, group: &GroupId) -> bool {
+        let leaving = handovers::leaving(&self.deps.store, self.deps.catalogue.groups());
+        leaving.is_ok_and(|all| all.iter().any(|one| one.group == *group && one.node == self.deps.me()))
+    }
+
+    /// The reason why a queued download or listing does not start in any of its groups: a handover, a restore, or entries that
+    /// still arrive.
     pub(super) fn why_delayed(&self, job: &JobRow) -> Result<Option<Failure>, StoreError> {
         let is_claimed = matches!(job.key, JobKey::List { .. } | JobKey::Capture { .. })
             && !apply::requests::is_local(&job.url);
@@ -81,6 +91,9 @@ impl GroupJobs {
             return Ok(None);
         }
         let (groups, _) = self.groups_of(job)?;
+        if matches!(job.key, JobKey::Capture { .. }) && groups.iter().all(|group| self.is_leaving(group)) {
+            return Ok(Some(Failure::new(Code::Transient, LEAVING)));
+        }
         let others: Vec<_> = groups.iter().filter(|group| !out_of_date.delays_downloads(group)).collect();
         if !others.is_empty() {
             let is_catching_up = others.into_iter().all(|group| self.deps.feeds.is_catching_up(group));
