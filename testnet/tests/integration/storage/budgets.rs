@@ -164,6 +164,28 @@ async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
 }
 
 #[tokio::test]
+async fn a_copy_moves_to_another_member_when_other_files_fill_the_disk() {
+    let fixture = fixture().await.unwrap();
+    let nodes = members(&fixture, &["attic", "barn", "cellar"]).await;
+    let [attic, barn, cellar] = &nodes[..] else { unreachable!() };
+    for node in [barn, cellar] {
+        set_budget(node, Some(0)).await;
+    }
+    let request = request_in_group(attic, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
+    attic.settled(&request, &["done"]).await.unwrap();
+    set_budget(barn, None).await;
+    until_copied(attic, barn, FIRST).await;
+
+    set_budget(cellar, None).await;
+    // This is more than any disk has.
+    set(barn, "keep_free_mb", "1000000000").await;
+    barn.until("the copy has moved", async || Ok(storage_state(barn, FIRST).await == "none")).await.unwrap();
+    for node in [attic, cellar] {
+        assert_eq!(storage_state(node, FIRST).await, "whole");
+    }
+}
+
+#[tokio::test]
 async fn a_member_starts_no_download_during_its_handover() {
     let fixture = fixture().await.unwrap();
     let nodes = members(&fixture, &["attic", "barn"]).await;

@@ -115,7 +115,11 @@ fn needs(deps: &Deps) -> Needs {
     let stored = catalogue.holdings.totals().bytes;
     let shortages = catalogue.budgets.shortages();
     let own = shortages.get(&None).map_or(0, |bytes| bytes.saturating_sub(share.writable()));
-    let node = Need { wanted: share.lacking(stored).max(own), excess: share.excess(stored) };
+    // The database and other programs keep writing after the copies have filled the disk. Copies in a bucket free nothing on it.
+    let disk = share.space.room().ok().filter(|_| !catalogue.blobs().has_bucket());
+    let used_reserve = disk.map_or(0, |disk| disk.keep_free.saturating_sub(disk.free));
+    let excess = share.excess(stored).max(used_reserve);
+    let node = Need { wanted: share.lacking(stored).max(own), excess };
     let mut needs = Needs { node, ..Needs::default() };
     for view in catalogue.groups().all().iter().filter(|view| catalogue.groups().takes_part(view)) {
         let own = deps.safety.space().of(&view.id);
