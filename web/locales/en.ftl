@@ -3346,6 +3346,7 @@ reason-import-after-restore = This node was restored, and has not reached a memb
 reason-import-after-start = This node has not reached its friends since it started. New files are imported when it has, so that videos that you unshared are not shared again. To import them now, end the wait on Overview.
 reason-download-after-restore = This node was restored or rebuilt, and may lack your later takedowns. The download starts when a member of the group connects. Overview shows how to continue without one.
 reason-download-catching-up = This node is still receiving the changes of its group. New downloads wait for up to 30 minutes, because another member may already have the videos.
+reason-download-leaving = This node is handing over its videos, so the other members do the downloads of its group.
 reason-download-during-public-pause = Public videos are paused, because this node was restored and may lack your later takedowns. To start the download, check the videos on the People page, and resume sharing.
 reason-still-written = Another program is still writing { $name }. The import continues when the file is complete.
 reason-still-written-more = Another program is still writing { $name } and { $n } more. The import continues when the file is complete.

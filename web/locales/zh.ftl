@@ -3088,6 +3088,7 @@ reason-import-after-restore = 本节点恢复后尚未连接到群组成员。�
 reason-import-after-start = 本节点启动后尚未连接到好友。为避免已取消共享的视频再次被共享，连接后才会导入新文件。如需立即导入，请在“概览”中结束等待。
 reason-download-after-restore = 本节点经过恢复或重建，可能缺少之后的下架记录。群组成员连接后才会开始下载。如需不等待而继续，请查看“概览”。
 reason-download-catching-up = 本节点仍在接收群组的更改。其他成员可能已保存这些视频，因此新的下载最多等待 30 分钟。
+reason-download-leaving = 本节点正在移交视频，因此群组的下载由其他成员完成。
 reason-download-during-public-pause = 本节点经过恢复，可能缺少之后的下架记录，因此已暂停公开视频。如需开始下载，请在“用户”页面检查视频，然后恢复公开。
 reason-still-written = 其他程序仍在写入 { $name }，文件完成后会继续导入。
 reason-still-written-more = 其他程序仍在写入 { $name } 等文件（另有 { $n } 个），文件完成后会继续导入。
