@@ -1,5 +1,5 @@
-//! Decides whether a refusal concerns one video, or is an outage or a block of this node by the site. Both pause the site, and are
-//! charged to no video.
+//! Decides whether a refusal concerns one video or list, or is an outage or a block of this node by the site. Both pause the site,
+//! and are charged to no video.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -108,13 +108,18 @@ impl Refusals<'_> {
             }
             Code::RateLimited => {
                 // A probe is one more request, so the first refusal gets none. It reads no media, and proves nothing about them.
-                let may_be_own = kind == RequestKind::Details
+                let may_be_own = kind != RequestKind::Media
                     && failure.announced.is_none()
                     && self.0.pace.has_refused(&self.0.options(), url);
-                if may_be_own && self.probe(url).await == Probe::Works {
-                    return reworded(&failure, Code::Transient, OWN_REFUSAL);
+                if !may_be_own || self.probe(url).await != Probe::Works {
+                    self.pause(url, kind, failure)
+                } else if kind == RequestKind::List {
+                    // With a time that has passed, only this job waits, and longer each time. The code stays, so that the list
+                    // is never given up, and new cookies retry it.
+                    Failure { announced: Some(clock::now()), ..failure }
+                } else {
+                    reworded(&failure, Code::Transient, OWN_REFUSAL)
                 }
-                self.pause(url, kind, failure)
             }
             Code::Forbidden | Code::Gone if failure.code == Code::Forbidden || is_unclear => {
                 if self.probe(url).await == Probe::Blocked {

@@ -375,9 +375,18 @@ async fn video_blocked_by_risk_control_is_downloaded_after_the_block() {
     let id = node.request(url).await.unwrap();
     let waits = node.settled(&id, &["waiting"]).await.unwrap();
     assert_eq!(waits["code"], "rate_limited", "{waits}");
+    // The site still gives its videos, so a second refusal delays only the list.
+    assert_eq!(node.request(url).await.unwrap(), id);
+    let is_delayed = async || {
+        let jobs = node.get_as_admin("/api/v1/jobs").await?;
+        Ok(jobs["items"].as_array().unwrap().iter().any(|job| job["attempts"] == 1))
+    };
+    node.until("the list has a delay of its own", is_delayed).await.unwrap();
+    let sites = node.get_as_admin("/api/v1/sites").await.unwrap();
+    assert!(!sites.to_string().contains("rate_limited"), "{sites}");
     fixture.set_error("7001", None);
     fixture.set_error("BV1Hora00001", Some("412"));
-    // A new request for the same link does not wait for the pause.
+    // A new request for the same link does not wait for the delay.
     assert_eq!(node.request(url).await.unwrap(), id);
     let waits =
         async || Ok(stands(&node, &id).await.first().is_some_and(|(.., code)| code == "rate_limited"));
