@@ -80,6 +80,19 @@ async fn filters_leave_out_videos_on_every_member_until_they_are_taken_or_wanted
 }
 
 #[tokio::test]
+async fn every_member_downloads_videos_that_were_too_old_once_the_date_is_removed() {
+    let fixture = fixture().await.unwrap();
+    let nodes = two_members(&fixture).await;
+    let [a, b] = &nodes;
+    // This list has no dates, so only a download shows the age of a video.
+    a.cli_json(&["follow", "https://ch.nicovideo.jp/rabbit_2/video", "--group", GROUP]).await.unwrap();
+    let request = until_counted(&nodes, 0, 2).await;
+    b.cli_json(&["pause"]).await.unwrap();
+    b.cli_json(&["downloads", "edit", request["id"].as_str().unwrap(), "--since", ""]).await.unwrap();
+    until_counted(&nodes[..1], 2, 0).await;
+}
+
+#[tokio::test]
 async fn a_rejected_tag_stops_downloads_whose_list_names_no_tags() {
     let fixture = fixture().await.unwrap();
     let nodes = two_members(&fixture).await;

@@ -16,7 +16,7 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use super::requests::{canonical, find, find_after, is_local, list_job, put, source};
+use super::requests::{canonical, find, find_after, is_local, is_wider, list_job, options_of, put, source};
 use crate::{
     approval::{Approvals, subjects_of},
     catalogue::{Catalogue, Transaction},
@@ -51,6 +51,7 @@ pub fn change_request(
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
     let filters = filters::filtered_options(row).filters;
+    let is_widened = is_wider(&change.options, &options_of(row));
     let before = std::mem::replace(&mut row.stand, change.stand);
     row.options = Some(change.options.clone());
     put(tx, key, row);
@@ -65,8 +66,8 @@ pub fn change_request(
             }
         }
     }
-    update_job(store, tx, &list_job(row).key, row.stand, None)?;
-    let has_changed = before != row.stand || filters != filters::filtered_options(row).filters;
+    update_job(store, tx, &list_job(row).key, row.stand, None, None)?;
+    let has_changed = is_widened || before != row.stand || filters != filters::filtered_options(row).filters;
     update_videos(store, approvals, row, has_changed, tx)
 }
 
@@ -234,7 +235,7 @@ pub fn update_video(
     let (status, hold) = demand(store, approvals, tx, row, &video)?;
     let status = status.unwrap_or_default();
     let key = JobKey::Capture { video: id.clone() };
-    let Some(job) = update_job(store, tx, &key, status, hold)? else { return Ok(()) };
+    let Some(job) = update_job(store, tx, &key, status, hold, row)? else { return Ok(()) };
     if status == RequestStatus::Removed && video.all_captures().next().is_none() {
         tx.remove_video(&video);
         return Ok(());
@@ -247,16 +248,31 @@ pub fn update_video(
     Ok(())
 }
 
-/// Pauses, resumes or removes a job that is not running. Returns the job if it changed.
+/// Whether a request without limits has come after a job ended at a limit of date or size. Each member ends its own job, so the
+/// member that reads the list again cannot start it for the others.
+fn lifts_limits(request: &RequestRow, job: &JobRow) -> bool {
+    let options = options_of(request);
+    job.code == Some(Code::Unwanted)
+        && !is_local(&job.url)
+        && request.stand != RequestStatus::Removed
+        && options.since.is_none()
+        && options.max_bytes.is_none()
+        && job.updated < request.changed.map_or(request.at, |(at, _)| at)
+}
+
+/// Pauses, resumes or removes a job that is not running. Returns the job if it changed. `request` is one that lists its video.
 fn update_job(
     store: &Store,
     batch: &mut Batch,
     key: &JobKey,
     status: RequestStatus,
     hold: Option<ApprovalHold>,
+    request: Option<&RequestRow>,
 ) -> Result<Option<JobRow>, StoreError> {
     let job: Option<JobRow> = store.get_after(batch, &JOBS, key.text().as_bytes())?;
-    let refused = |job: &JobRow| job.code.is_some_and(Code::is_exclusion);
+    let refused = |job: &JobRow| {
+        job.code.is_some_and(Code::is_exclusion) || request.is_some_and(|request| lifts_limits(request, job))
+    };
     let open = |job: &JobRow| (!job.state.ended() || refused(job)) && job.state != State::Running;
     let Some(mut job) = job.filter(open) else { return Ok(None) };
     let held = refused(&job) || matches!(job.code, Some(Code::Paused | Code::Approval));
