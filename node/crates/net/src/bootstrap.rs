@@ -13,7 +13,7 @@ use horahora_system::{boxed, clock};
 use libp2p::{Multiaddr, multiaddr::Protocol};
 use tokio::{net::TcpStream, time::timeout};
 
-use crate::{Net, node_id, swarm, swarm::Command};
+use crate::{Net, introductions::relay_of, node_id, swarm, swarm::Command};
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -88,8 +88,8 @@ pub async fn is_frozen_at_any(net: &Net, members: &[NodeId]) -> bool {
     join_all(asked).await.contains(&true)
 }
 
-/// Whether a new node could connect to a connected one. That fails after a reply code or a rendezvous, whose holes in the routers
-/// belong to this node's port.
+/// Whether a new node could connect to a connected one after this node is lost. That fails after a reply code or a rendezvous,
+/// whose holes in the routers belong to this node's port, and if this node is the other one's only relay.
 #[boxed]
 pub async fn is_dialable(net: &Net, node: &NodeId) -> bool {
     let Some(peer) = net.readable_peers().remove(node) else { return false };
@@ -97,10 +97,25 @@ pub async fn is_dialable(net: &Net, node: &NodeId) -> bool {
         return true;
     }
     let known = net.book().get(node).map(|row| row.addresses).unwrap_or_default();
-    let probes = known.iter().filter_map(|address| tcp_endpoint(address)).map(|endpoint| async move {
+    let endpoints = endpoints_elsewhere(&known, net.me(), &net.addresses());
+    let probes = endpoints.into_iter().map(|endpoint| async move {
         matches!(timeout(PROBE_TIMEOUT, TcpStream::connect(endpoint)).await, Ok(Ok(_)))
     });
     join_all(probes).await.contains(&true)
+}
+
+/// The TCP endpoints of another node, without those at which this node would accept its own probe. These are its relay, and the
+/// private addresses that both nodes have, as containers in two homes do.
+fn endpoints_elsewhere(known: &[String], me: NodeId, own: &[String]) -> Vec<(String, u16)> {
+    let relay = |address: &str| relay_of(&address.parse::<Multiaddr>().ok()?);
+    let direct = own.iter().filter(|address| relay(address.as_str()).is_none());
+    let own_endpoints: Vec<_> = direct.filter_map(|address| tcp_endpoint(address)).collect();
+    known
+        .iter()
+        .filter(|address| relay(address.as_str()) != Some(me))
+        .filter_map(|address| tcp_endpoint(address))
+        .filter(|endpoint| !own_endpoints.contains(endpoint))
+        .collect()
 }
 
 /// Host and port of an address, or of its relay.
@@ -124,5 +139,22 @@ mod tests {
     fn only_tcp_addresses_are_probed() {
         assert_eq!(tcp_endpoint("/dns4/barn.example/tcp/4150"), Some(("barn.example".to_owned(), 4150)));
         assert_eq!(tcp_endpoint("/ip4/127.0.0.1/udp/4150/quic-v1"), None);
+    }
+
+    #[test]
+    fn a_probe_leaves_out_the_addresses_that_lead_to_this_node() {
+        let [me, friend, third] = [1, 2, 3].map(|n| NodeKey::from_secret(&[n; 32]).node_id());
+        let own = [
+            format!("/ip4/172.18.0.2/tcp/4150/p2p/{me}"),
+            format!("/ip4/192.0.2.3/tcp/4150/p2p/{third}/p2p-circuit/p2p/{me}"),
+        ];
+        let known = [
+            format!("/dns4/attic.example/tcp/4150/p2p/{me}/p2p-circuit/p2p/{friend}"),
+            format!("/ip4/172.18.0.2/tcp/4150/p2p/{friend}"),
+            format!("/ip4/192.0.2.2/tcp/4150/p2p/{friend}"),
+            format!("/ip4/192.0.2.3/tcp/4150/p2p/{third}/p2p-circuit/p2p/{friend}"),
+        ];
+        let expected = ["192.0.2.2", "192.0.2.3"].map(|host| (host.to_owned(), 4150_u16));
+        assert_eq!(endpoints_elsewhere(&known, me, &own), expected);
     }
 }
