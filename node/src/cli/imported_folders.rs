@@ -113,7 +113,8 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
         _ => format!("Later files are not imported. {} imports them for {audience}.", command("watch")),
     });
     let is_missing = folder.missing && folder.returning == 0;
-    let note = match (is_missing, folder.in_place, folder.reports.as_str()) {
+    let is_needed = folder.in_place || folder.changed > 0;
+    let note = match (is_missing, is_needed, folder.reports.as_str()) {
         (true, true, _) => "The folder is missing. Mount its disk, or import its new path.",
         (true, false, _) => "The folder is not connected. The archive has its own copies.",
         (_, _, "remote") => "Its file system does not report all changes. The daily scan finds the others.",

@@ -33,7 +33,7 @@ mod tree;
 mod unfinished;
 mod watcher;
 
-use known::{FILES, KnownFile, LastScan, SCANS, Stage};
+use known::{Counts, FILES, KnownFile, LastScan, SCANS, Stage};
 pub(crate) use known::{awaits_import, note_unchanged};
 pub use known::{
     count_files_of, due_files, is_due, is_later, limits_of, note_import, note_restore, note_taken,
@@ -270,13 +270,14 @@ pub fn note_removal(store: &Store, folder: &Path, batch: &mut Batch) -> Result<(
     Ok(())
 }
 
-/// Removes a folder from the list until it returns. Returns false, and changes nothing, unless it was missing at its last scan.
+/// Removes a folder and the question about its changed files from the list until it returns. Returns false, and changes nothing,
+/// unless it was missing at its last scan.
 pub fn forget(store: &Store, folder: &Path) -> Result<bool, StoreError> {
-    let is_missing = store.get(&SCANS, key(folder))?.is_some_and(|last| last.is_missing);
-    if is_missing {
-        change_row(store, folder, |row| row.is_forgotten = true)?;
-    }
-    Ok(is_missing)
+    let Some(last) = store.get(&SCANS, key(folder))?.filter(|last| last.is_missing) else { return Ok(false) };
+    change_row(store, folder, |row| row.is_forgotten = true)?;
+    let counts = Counts { asked: 0, ..last.counts };
+    store.put(&SCANS, key(folder), &LastScan { counts, ..last })?;
+    Ok(true)
 }
 
 /// Takes back the wider audience that a removed import gave to its folder.
@@ -456,6 +457,21 @@ mod tests {
         assert_eq!(change(inner, Some(LaterFiles::Ignored)), inner, "a choice to ignore the files stands");
         assert_eq!(change(inner, Some(LaterFiles::Imported(OnlyMe))), inner);
         assert_eq!(change(outer, None), inner);
+    }
+
+    #[test]
+    fn changed_files_of_a_removed_card_count_as_not_stored_until_it_is_forgotten() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let card = Path::new("/card");
+        import(&store, "/card", Household, false);
+        let counts = Counts { asked: 11, waiting: 1, ..Counts::default() };
+        for (is_missing, before, after) in [(false, 12, 12), (true, 11, 0)] {
+            store.put(&SCANS, key(card), &LastScan { is_missing, counts, ..LastScan::default() }).unwrap();
+            assert_eq!(waiting_files(&store).unwrap(), before);
+            assert_eq!(forget(&store, card).unwrap(), is_missing);
+            assert_eq!(waiting_files(&store).unwrap(), after);
+        }
     }
 
     #[test]

@@ -73,7 +73,9 @@ fn row(
     let is_watched = matches!(folder.later_files, LaterFiles::Imported(_));
     facts.push(later_files_text(&folder).with("audience", &audience));
     facts.extend(match folder.reports {
-        _ if folder.is_missing && folder.is_in_place => Some(tr("folders-missing")),
+        _ if folder.is_missing && (folder.is_in_place || folder.in_question > 0) => {
+            Some(tr("folders-missing"))
+        }
         _ if folder.is_missing => Some(tr("folders-away")),
         Reports::Remote if is_watched => Some(tr("folders-remote")),
         Reports::Limited if is_watched => Some(tr("folders-limited")),

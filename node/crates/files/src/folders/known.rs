@@ -123,10 +123,11 @@ pub fn limits_of(store: &Store, file: &Path) -> Result<(Option<FileAudience>, Op
     Ok(store.get(&FILES, key(file))?.map(|row| (row.limit, row.hold)).unwrap_or_default())
 }
 
-/// Number of the new or changed files in all folders that wait until their folder is quiet, or for an answer.
+/// Number of the new or changed files in all folders that wait until their folder is quiet, or for an answer. A question outlasts
+/// its disk, because a card whose camera has used the same names again may be formatted next.
 pub fn waiting_files(store: &Store) -> Result<u64, StoreError> {
-    let present = store.readable(&SCANS)?.into_iter().filter(|(_, scan)| !scan.is_missing);
-    Ok(present.map(|(_, scan)| (scan.counts.waiting + scan.counts.asked) as u64).sum())
+    let count = |scan: &LastScan| scan.counts.asked + if scan.is_missing { 0 } else { scan.counts.waiting };
+    Ok(store.readable(&SCANS)?.iter().map(|(_, scan)| count(scan) as u64).sum())
 }
 
 /// Number of the files in a folder that may be videos, and that the last scan had to skip.
