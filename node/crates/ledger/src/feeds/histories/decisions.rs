@@ -129,7 +129,7 @@ impl History {
     }
 }
 
-/// The nodes below `admins` are admins. Only they write measures, because a promotion gives earlier measures its role.
+/// The nodes below `admins` are admins. Only they write measures, so that each one has an effect.
 fn draw(rng: &mut Rng, admins: usize) -> Step {
     let (admin, member) = (rng.usize(..admins), rng.usize(..MEMBERS));
     let (video, videos, has_tag) = (rng.u8(..VIDEOS), rng.u8(1..1 << VIDEOS), rng.u8(..4) == 0);

@@ -418,7 +418,7 @@ impl Writers {
                 let target = video.map_or_else(creator, |video| Target::Video(world.video(video)));
                 Some(Body::Measure(Measure {
                     v: 1,
-                    at: Timestamp(self.count),
+                    at: self.decided_at(),
                     target,
                     action,
                     reason: String::new(),
@@ -446,8 +446,13 @@ impl Writers {
         Some(Body::ListCount(ListCount { v: 1, request: *request, n, announced, received, since }))
     }
 
+    /// Follows all earlier decisions, and the appointment of the writer.
+    fn decided_at(&self) -> Timestamp {
+        clock::now().plus_ms(self.count)
+    }
+
     fn adult_mark(&self, video: VideoId, is_adult: bool) -> Body {
-        Body::AdultMark(AdultMark { v: 1, at: Timestamp(self.count), video, is_adult, is_repeated: false })
+        Body::AdultMark(AdultMark { v: 1, at: self.decided_at(), video, is_adult, is_repeated: false })
     }
 
     fn rating(&self, world: &World, pick: usize, is_adult: bool) -> Option<Body> {
