@@ -99,11 +99,13 @@ async fn each_part_is_archived_as_a_video_with_all_its_danmaku() {
     let is_complete = async || Ok(danmaku(&node, &video(&node, "BV1Part00012_p1").await).await == expected);
     node.until("the danmaku are the union", is_complete).await.unwrap();
 
+    // The shell recognises only real IDs in a link, and those have no 0.
+    let link = "https://www.bilibili.com/video/BV1Part11112";
+    let parts = node.archive(link).await.unwrap();
     node.cli_json(&["group", "create", "Club", "--public"]).await.unwrap();
-    for id in ["bilibili:BV1Part00012_p1", "bilibili:BV1Part00012_p2"] {
-        node.cli_json(&["audience", id, "--group", "Club"]).await.unwrap();
+    for part in &parts {
+        node.cli_json(&["audience", part["id"].as_str().unwrap(), "--group", "Club"]).await.unwrap();
     }
-    let link = "https://www.bilibili.com/video/BV1Part00012";
     let effect =
         node.cli_json(&["block", link, "--reason=must-not-be-shown", "--group", "Club"]).await.unwrap();
     assert_eq!(effect["identical"][0]["id"], parts[1]["id"], "a block covers all parts: {effect}");
