@@ -70,11 +70,11 @@ const CREDENTIALS: [&str; 9] = [
 ];
 
 /// Whether a guest has got what it asked for. An unknown failure may be the site's way to refuse a private video, which must
-/// still be archived, so only blocks and faults of this node are passed on.
+/// still be archived, so only blocks, pauses and faults of this node are passed on.
 pub(super) fn is_open(read: Result<bool, Failure>) -> Result<bool, Failure> {
-    use Code::{DiskFull, LocalIo, RateLimited, ToolBroken, Transient};
+    use Code::{Budget, DiskFull, LocalIo, RateLimited, ToolBroken, Transient};
     read.or_else(|failure| match failure.code {
-        Transient | RateLimited | LocalIo | DiskFull | ToolBroken => Err(failure),
+        Transient | RateLimited | Budget | LocalIo | DiskFull | ToolBroken => Err(failure),
         _ => Ok(false),
     })
 }
@@ -151,8 +151,15 @@ mod tests {
     #[test]
     fn a_block_says_nothing_about_a_video() {
         let verdict = |code| is_open(Err(Failure::new(code, ""))).ok();
-        let codes = [Code::RateLimited, Code::Transient, Code::Login, Code::Gone, Code::ExtractorBroken];
-        assert_eq!(codes.map(verdict), [None, None, Some(false), Some(false), Some(false)]);
+        let codes = [
+            Code::RateLimited,
+            Code::Transient,
+            Code::Budget,
+            Code::Login,
+            Code::Gone,
+            Code::ExtractorBroken,
+        ];
+        assert_eq!(codes.map(verdict), [None, None, None, Some(false), Some(false), Some(false)]);
     }
 
     #[test]
