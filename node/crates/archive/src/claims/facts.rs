@@ -66,9 +66,8 @@ pub(super) async fn end_own_job(
         if let Some((code, mut reason)) = ended.failure.clone().filter(|_| !alone) {
             reason.truncate(reason.floor_char_boundary(limits::REASON_BYTES));
             let news = claims.note_failure(job, me, code.clone(), reason.clone());
-            // Entries are permanent, so not every retry gets one. An outage would give one to each video of the queue.
-            let is_passing = is_code(Code::Transient) || is_code(Code::Budget);
-            if (news && !is_passing) || outcome != Outcome::Later {
+            // Entries are permanent, so not every retry gets one. A paused site would give one to each video of the queue.
+            if (news && !is_code(Code::Budget)) || outcome != Outcome::Later {
                 let body =
                     Body::Failure(entry::Failure { v: 1, job: ended.job.clone(), code, reason, outcome });
                 publish_entry(deps, group, body);
