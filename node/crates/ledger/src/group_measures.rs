@@ -138,12 +138,11 @@ impl GroupMeasures {
             let by_admin = written.filter(|place| view.group.is_from_admin(place));
             all.extend(by_admin.map(|place| AdminMeasure { admin: place.node, measure }));
         }
-        if !all.is_empty() {
-            // A promotion must not turn a member's lift into the end of a takedown.
-            let appointed = appointments(&self.store, view)?;
-            all.retain(|one| appointed.get(&one.admin).is_none_or(|since| one.measure.at >= *since));
+        if all.is_empty() {
+            return Ok(BTreeMap::new());
         }
-        Ok(latest(all))
+        let appointed = appointments(&self.store, view)?;
+        Ok(latest(all, |one| appointed.get(&one.admin).is_some_and(|since| one.measure.at < *since)))
     }
 }
 
@@ -181,15 +180,24 @@ pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Resul
     Ok(())
 }
 
-/// The latest measure against each target, and of equally late ones the stronger.
-fn latest(mut all: Vec<AdminMeasure>) -> BTreeMap<Target, AdminMeasure> {
+/// The latest measure against each target, and of equally late ones the stronger. What its writer decided as a member counts only
+/// if it is its last word and strengthens the measure, because a promotion must not show a video.
+fn latest(
+    mut all: Vec<AdminMeasure>,
+    is_before_promotion: impl Fn(&AdminMeasure) -> bool,
+) -> BTreeMap<Target, AdminMeasure> {
     let order = |one: &AdminMeasure| -> (Timestamp, Action, NodeId) {
         (one.measure.at, one.measure.action, one.admin)
     };
     all.sort_by_key(order);
-    let mut latest = BTreeMap::new();
-    for one in all {
-        latest.insert(one.measure.target.clone(), one);
+    let last_words: BTreeMap<_, _> = all.iter().map(|one| ((one.admin, &one.measure.target), one)).collect();
+    let mut latest = BTreeMap::<Target, AdminMeasure>::new();
+    for one in &all {
+        let Measure { target, action, .. } = &one.measure;
+        let strengthens = *action > latest.get(target).map_or(Action::Lift, |earlier| earlier.measure.action);
+        if !is_before_promotion(one) || (strengthens && last_words[&(one.admin, target)] == one) {
+            latest.insert(target.clone(), one.clone());
+        }
     }
     latest
 }
@@ -232,10 +240,10 @@ mod tests {
         }
     }
 
-    #[test]
-    fn latest_measure_counts_in_any_order() {
+    /// The action that remains of the measures against one video. The node 9 wrote its own before its promotion.
+    fn remaining(measures: &[(u8, u64, Action)]) -> Option<Action> {
         let target = Target::Video("niconico:sm9".parse().unwrap());
-        let measure = |(admin, at, action): (u8, u64, Action)| AdminMeasure {
+        let measure = |&(admin, at, action): &(u8, u64, Action)| AdminMeasure {
             admin: NodeId::from_public_key([admin; 32]),
             measure: Measure {
                 v: 1,
@@ -245,13 +253,35 @@ mod tests {
                 reason: String::new(),
             },
         };
+        let promoted = NodeId::from_public_key([9; 32]);
+        let found = latest(measures.iter().map(measure).collect(), |one| one.admin == promoted);
+        found.get(&target).map(|one| one.measure.action)
+    }
+
+    #[test]
+    fn measures_from_before_a_promotion_only_strengthen() {
+        use Action::{Hide, Lift, TakeDown};
+        for (measures, expected) in [
+            (&[(9, 1, TakeDown)][..], Some(TakeDown)),
+            (&[(9, 1, TakeDown), (9, 2, Lift)], None),
+            (&[(9, 1, TakeDown), (1, 2, Lift)], Some(Lift)),
+            (&[(1, 1, TakeDown), (9, 2, Lift)], Some(TakeDown)),
+            (&[(1, 1, TakeDown), (9, 2, Hide)], Some(TakeDown)),
+            (&[(1, 1, Lift), (9, 2, Hide)], Some(Hide)),
+        ] {
+            assert_eq!(remaining(measures), expected, "{measures:?}");
+        }
+    }
+
+    #[test]
+    fn latest_measure_counts_in_any_order() {
         for (one, other, expected) in [
             ((1, 5, Action::TakeDown), (2, 6, Action::Lift), Action::Lift),
             ((1, 7, Action::Hide), (2, 6, Action::TakeDown), Action::Hide),
             ((1, 5, Action::TakeDown), (2, 5, Action::Lift), Action::TakeDown),
         ] {
             for order in [[one, other], [other, one]] {
-                assert_eq!(latest(order.map(measure).into())[&target].measure.action, expected, "{order:?}");
+                assert_eq!(remaining(&order), Some(expected), "{order:?}");
             }
         }
     }

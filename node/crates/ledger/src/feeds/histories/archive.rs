@@ -91,6 +91,10 @@ impl Archive {
         })
     }
 
+    pub(super) fn leave_out_measures(&mut self) {
+        self.0.retain(|name, _| !name.starts_with("measure against") && !name.starts_with("objection to"));
+    }
+
     pub(super) fn has_nothing_forged(&self) -> Result<(), String> {
         let forged = self.0.keys().find(|name| name.contains(FORGED));
         forged.map_or(Ok(()), |name| Err(format!("a node that has left has added {name}")))

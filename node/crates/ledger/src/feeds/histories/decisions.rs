@@ -1,4 +1,5 @@
-//! Checks that the decisions of admins take effect whatever came before, and that a promotion changes none.
+//! Checks that the decisions of admins take effect whatever came before, and that a promotion changes none. It only puts
+//! the promoted member's own hides and takedowns in effect.
 //!
 //! Each writer knows all earlier steps and has a correct clock, so every history has one right result.
 
@@ -28,6 +29,8 @@ const MEMBERS: usize = 4;
 struct History {
     writers: Writers,
     steps: Vec<Step>,
+    /// The steps before this one do not tell which measure applies, because some are a member's.
+    first_decisive: usize,
     /// The number of times that a decision of an admin was found in effect on a video.
     confirmed: usize,
 }
@@ -55,7 +58,7 @@ impl History {
         for promoted in OLD_MEMBER + 1..MEMBERS {
             for _ in 0..STEPS_PER_PROMOTION {
                 self.take(world, draw(rng, promoted)).await;
-                self.check_effects(world)?;
+                self.check_effects(world, promoted)?;
             }
             self.promote(world, promoted).await?;
         }
@@ -71,7 +74,16 @@ impl History {
     }
 
     async fn promote(&mut self, world: &World, node: usize) -> Result<(), String> {
-        let before = Archive::of(world, OLD_MEMBER, &self.writers, Reader::Member).await;
+        let mut before = Archive::of(world, OLD_MEMBER, &self.writers, Reader::Member).await;
+        let is_hidden =
+            |number: u8| objection_to(world, number).map(|found| found >= Some(Objection::Hidden));
+        let is_hidden_by_member = |number: u8| {
+            let latest = self.latest_measure(number, self.first_decisive, node + 1);
+            latest.is_some_and(|(action, is_about_video)| is_about_video && action > Action::Lift)
+        };
+        let hidden =
+            (0..VIDEOS).filter(|number| is_hidden(*number) == Some(true) || is_hidden_by_member(*number));
+        let hidden: Vec<_> = hidden.collect();
         // A verdict follows the one that it replaces, so its time can be a few milliseconds ahead.
         let entries = world.stored(OLD_MEMBER).into_iter().flat_map(|(_, entries)| entries);
         let latest = entries.map(|blocks| decode_accepted(&blocks.entry).unwrap().at).max().unwrap();
@@ -81,22 +93,32 @@ impl History {
         let promotion = Membership::SetRole { node, role: Some(Role::Admin), keeps_verdicts: false };
         self.take(world, Step::Membership(OLD_MEMBER, promotion)).await;
         assert_eq!(world.view(OLD_MEMBER).unwrap().group.role(&world.node(node).me()), Some(Role::Admin));
-        Archive::of(world, OLD_MEMBER, &self.writers, Reader::Member)
-            .await
-            .equals(&before, &format!("after the promotion of node {node}"))
+        let mut after = Archive::of(world, OLD_MEMBER, &self.writers, Reader::Member).await;
+        world.node(OLD_MEMBER).catalogue.measures().refresh().unwrap();
+        if let Some(shown) = hidden.into_iter().find(|number| is_hidden(*number) == Some(false)) {
+            return Err(format!("video {shown} is shown after the promotion of node {node}"));
+        }
+        let has_hidden = |step: &Step| matches!(step, Step::Write(by, Write::Measure { action, .. }, _) if *by == node && *action > Action::Lift);
+        self.first_decisive = self.steps.len();
+        if self.steps.iter().any(has_hidden) {
+            before.leave_out_measures();
+            after.leave_out_measures();
+        }
+        after.equals(&before, &format!("after the promotion of node {node}"))
     }
 
-    fn check_effects(&mut self, world: &World) -> Result<(), String> {
-        let catalogue = &world.node(OLD_MEMBER).catalogue;
-        catalogue.measures().refresh().unwrap();
+    fn check_effects(&mut self, world: &World, admins: usize) -> Result<(), String> {
+        world.node(OLD_MEMBER).catalogue.measures().refresh().unwrap();
         for number in 0..VIDEOS {
-            let video = catalogue.video(&world.video(number)).unwrap();
-            let Some(video) = video.filter(|video| video.manifest.is_some()) else { continue };
-            let found = objection(catalogue, &world.group, &video).unwrap();
+            let Some(found) = objection_to(world, number) else { continue };
+            let video = world.video(number);
             if self.has_just_blocked(number) && found < Some(Objection::Unwanted) {
-                return Err(format!("the objection to the blocked {} is {found:?}", video.id));
+                return Err(format!("the objection to the blocked {video} is {found:?}"));
             }
-            let Some((action, is_about_video)) = self.latest_measure(number) else { continue };
+            let Some((action, is_about_video)) = self.latest_measure(number, self.first_decisive, admins)
+            else {
+                continue;
+            };
             let applied = match found {
                 Some(Objection::TakenDown) => Action::TakeDown,
                 Some(Objection::Hidden) => Action::Hide,
@@ -104,7 +126,7 @@ impl History {
             };
             // A measure against the creator leaves a stronger one against the video in effect.
             if applied < action || (is_about_video && applied != action) {
-                return Err(format!("the objection to {} is {found:?} after {action:?}", video.id));
+                return Err(format!("the objection to {video} is {found:?} after {action:?}"));
             }
             self.confirmed += 1;
         }
@@ -118,10 +140,10 @@ impl History {
         }
     }
 
-    /// The latest action that covers a video, and whether it names that video instead of the creator.
-    fn latest_measure(&self, number: u8) -> Option<(Action, bool)> {
-        self.steps.iter().rev().find_map(|step| match step {
-            Step::Write(_, Write::Measure { video, action }, _) => {
+    /// The latest action of the nodes below `writers` that covers a video, and whether it names that video instead of the creator.
+    fn latest_measure(&self, number: u8, first_step: usize, writers: usize) -> Option<(Action, bool)> {
+        self.steps[first_step..].iter().rev().find_map(|step| match step {
+            Step::Write(by, Write::Measure { video, action }, _) if *by < writers => {
                 video.is_none_or(|video| video == number).then_some((*action, video.is_some()))
             }
             _ => None,
@@ -129,7 +151,14 @@ impl History {
     }
 }
 
-/// The nodes below `admins` are admins. Only they write measures, so that each one has an effect.
+/// None if the video is not archived.
+fn objection_to(world: &World, number: u8) -> Option<Option<Objection>> {
+    let catalogue = &world.node(OLD_MEMBER).catalogue;
+    let video = catalogue.video(&world.video(number)).unwrap().filter(|video| video.manifest.is_some())?;
+    Some(objection(catalogue, &world.group, &video).unwrap())
+}
+
+/// The nodes below `admins` are admins. The next one to be promoted also writes measures.
 fn draw(rng: &mut Rng, admins: usize) -> Step {
     let (admin, member) = (rng.usize(..admins), rng.usize(..MEMBERS));
     let (video, videos, has_tag) = (rng.u8(..VIDEOS), rng.u8(1..1 << VIDEOS), rng.u8(..4) == 0);
@@ -147,7 +176,7 @@ fn draw(rng: &mut Rng, admins: usize) -> Step {
         }
         6..=10 => {
             let action = [Action::TakeDown, Action::Hide, Action::Lift, Action::Lift][rng.usize(..4)];
-            write(admin, Write::Measure { video: (rng.u8(..3) > 0).then_some(video), action })
+            write(rng.usize(..=admins), Write::Measure { video: (rng.u8(..3) > 0).then_some(video), action })
         }
         _ => {
             let ruling = [Ruling::Approved, Ruling::Refused, Ruling::Open][rng.usize(..3)];
