@@ -117,7 +117,7 @@ pub(super) struct SwarmTask {
     configured: Vec<Multiaddr>,
     /// Peers that answered at configured addresses without a node id.
     reached: BTreeMap<Multiaddr, PeerId>,
-    /// Nodes found on the local network.
+    /// Nodes found on the local network. They are dialled, but not followed: a dormitory or a café has strangers too.
     near: BTreeSet<PeerId>,
     /// Other members of this node's groups.
     fellows: BTreeSet<NodeId>,
@@ -236,7 +236,9 @@ impl SwarmTask {
             let is_due = if self.fellows.contains(node) {
                 *self.swarm.local_peer_id() < peer_id(node)
             } else {
-                peer.follow || (peer.outgoing && peers.len() <= dial::ENOUGH)
+                peer.follow
+                    || self.near.contains(&peer_id(node))
+                    || (peer.outgoing && peers.len() <= dial::ENOUGH)
             };
             self.swarm.behaviour_mut().push_identity(is_due.then(|| peer_id(node)));
         }
@@ -457,8 +459,7 @@ impl SwarmTask {
         let follow = !known.ignored
             && (known.followed
                 || self.reached.values().any(|reached| *reached == peer_id)
-                || self.configured.iter().any(|address| named(address) == Some(peer_id))
-                || self.near.contains(&peer_id));
+                || self.configured.iter().any(|address| named(address) == Some(peer_id)));
         let Some(line) = self.lines.best(&peer_id).cloned() else { return };
         let peer = Peer {
             since: line.since,

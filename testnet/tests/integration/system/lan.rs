@@ -1,5 +1,5 @@
-//! Nodes in test networks: namespaces that are connected by a bridge, so that multicast does not leave them. Needs root,
-//! `ip` and `nft`, which are also needed to install the packages for the tests.
+//! Nodes in test networks: namespaces that are connected by a bridge, so that multicast does not leave them. Needs `ip`, and
+//! root, which is also needed to install the packages for the tests.
 
 use std::process::Output;
 
@@ -42,12 +42,6 @@ impl Lan {
             assert!(done.status.success(), "ip {line}: {}", String::from_utf8_lossy(&done.stderr));
         }
         lan
-    }
-
-    async fn nft(&self, side: usize, rule: &str) {
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.names[side], "nft"]).args(rule.split(' '));
-        assert!(command.status().await.unwrap().success(), "nft {rule}");
     }
 
     fn inside(&self, side: usize, data: &TempDir) -> Command {
@@ -140,13 +134,20 @@ fn follows(name: &'static str) -> impl Fn(&Value) -> bool {
 }
 
 #[tokio::test]
-async fn nodes_on_one_network_discover_and_follow_each_other() {
+async fn nodes_on_one_network_connect_but_follow_only_an_added_node() {
     let lan = Lan::new("whole").await;
     let (data_a, data_b) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     let mut a = lan.start(0, "attic", &data_a);
     let mut b = lan.start(1, "cellar", &data_b);
+    let is_connected = |nodes: &Value| nodes["items"][0]["connected"] == true;
+    let cellar = lan.until(0, &data_a, &["nodes"], is_connected).await["items"][0].take();
+    assert_eq!(cellar["followed"], false, "{cellar}");
+
+    let address = format!("/ip4/10.77.0.2/tcp/4150/p2p/{}", cellar["node_id"].as_str().unwrap());
+    lan.until(0, &data_a, &["nodes", "--add", &address], |added| added["node_id"].is_string()).await;
     lan.until(0, &data_a, &["status"], follows("cellar")).await;
-    lan.until(1, &data_b, &["status"], follows("attic")).await;
+    let attic = lan.until(1, &data_b, &["nodes"], is_connected).await["items"][0].take();
+    assert_eq!(attic["followed"], false, "{attic}");
     a.kill().await.unwrap();
     b.kill().await.unwrap();
 }
@@ -163,24 +164,4 @@ async fn set_up_opens_the_node_to_the_home_network_and_shows_its_address() {
     lan.until_page(0, &data, &format!("{setup}?opened=yes"), "", &format!("open {home} and")).await;
     lan.until_page(1, &data, home, "", "attic").await;
     node.kill().await.unwrap();
-}
-
-/// A node's connection can arrive before its mDNS answer.
-#[tokio::test]
-async fn peer_that_connects_before_its_mdns_response_is_followed() {
-    let lan = Lan::new("late").await;
-    let (data_a, data_b) = (TempDir::new().unwrap(), TempDir::new().unwrap());
-    // Questions of RFC 6762 pass, but answers (the first bit of the flags) do not.
-    lan.nft(0, "add table inet test").await;
-    lan.nft(0, "add chain inet test in { type filter hook input priority 0; }").await;
-    lan.nft(0, "add rule inet test in udp dport 5353 @th,80,1 1 drop").await;
-    let mut a = lan.start(0, "attic", &data_a);
-    let mut b = lan.start(1, "cellar", &data_b);
-    let connected = lan.until(0, &data_a, &["status"], |status| status["node"]["connected"] == 1).await;
-    assert!(!follows("cellar")(&connected), "nobody told it that the other is near");
-    lan.until(1, &data_b, &["status"], follows("attic")).await;
-    lan.nft(0, "flush ruleset").await;
-    lan.until(0, &data_a, &["status"], follows("cellar")).await;
-    a.kill().await.unwrap();
-    b.kill().await.unwrap();
 }

@@ -14,7 +14,7 @@ use libp2p::{
 };
 
 use super::{
-    NetEvent, SwarmTask,
+    SwarmTask,
     addresses::{is_link_local, preference},
     lines::{is_circuit, through},
 };
@@ -72,16 +72,11 @@ impl SwarmTask {
         });
     }
 
-    /// Handles a node found on the local network. It may already have connected before it was found.
+    /// Connects to a node found on the local network, which may be a member with a new address.
     pub(super) fn on_discovered(&mut self, peer_id: PeerId, address: Multiaddr) {
-        let news = self.near.insert(peer_id);
-        if !self.swarm.is_connected(&peer_id) {
-            if !is_circuit(&address) {
-                let _ = self.swarm.dial(DialOpts::peer_id(peer_id).addresses(vec![address]).build());
-            }
-        } else if let Some(node) = node_id(&peer_id).filter(|_| news) {
-            self.on_connected(peer_id);
-            self.tell(NetEvent::Met(node));
+        self.near.insert(peer_id);
+        if !self.swarm.is_connected(&peer_id) && !is_circuit(&address) {
+            let _ = self.swarm.dial(DialOpts::peer_id(peer_id).addresses(vec![address]).build());
         }
     }
 
