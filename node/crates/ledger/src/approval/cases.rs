@@ -74,6 +74,12 @@ impl Approvals {
         Ok(subjects.iter().map(normalised).collect())
     }
 
+    /// Whether a tag may have a verdict in any group.
+    #[must_use]
+    pub fn is_judged_tag(&self, tag: &str) -> bool {
+        self.judged.read().has_subject(&Subject::tag(tag))
+    }
+
     /// The published captures of a video in a group.
     pub(super) fn captures_in(
         &self,

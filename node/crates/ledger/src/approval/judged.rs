@@ -33,6 +33,11 @@ impl Judged {
         self.0.get(group).is_some_and(|subjects| !subjects.is_empty())
     }
 
+    pub(super) fn has_subject(&self, subject: &Subject) -> bool {
+        let subject = normalised(subject);
+        self.0.values().any(|subjects| subjects.contains_key(&subject))
+    }
+
     /// The forms in which a subject may have verdicts. Tags that differ only in case, width or kana are the same.
     pub(super) fn spellings(&self, group: &GroupId, subject: &Subject) -> Vec<Subject> {
         let Some(subjects) = self.0.get(group) else { return Vec::new() };
