@@ -108,9 +108,8 @@ impl Feeds {
         if id.node == self.me() {
             entries.iter().for_each(|entry| self.key_use.check_entry_time(entry.at));
         }
-        // The jobs of the first entries are visible before the last one is applied, which can take seconds.
-        let note_batch = || self.catching_up.note(id.group, &blocks[..entries.len()], clock::steady());
-        note_batch();
+        // The jobs of the first entries are visible before the last one is applied, which can take minutes.
+        let _applying = self.catching_up.begin(id.group, &blocks[..entries.len()], clock::steady());
         let mut failed = failed.map(AcceptError::from);
         let mut facts = Vec::new();
         let mut last = known;
@@ -148,7 +147,6 @@ impl Feeds {
             let changed = !facts.is_empty();
             apply_facts(self, &id.group, facts)?;
             curation::tag_edits::follow_reverts(&self.catalogue, &id.group, &applied)?;
-            note_batch();
             self.moved.send_replace(());
             for body in applied {
                 self.send_applied(AppliedEntry { group: id.group, node: id.node, body: Arc::new(body) });
