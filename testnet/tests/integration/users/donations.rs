@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group},
+    imports::{import_folder, write_audio_folder},
     uploads::{UPLOADS, send_raw},
 };
 
@@ -241,4 +242,31 @@ async fn a_file_that_is_no_video_leaves_the_video_missing() {
     );
     assert!(ada.get(&page).await.text().await.unwrap().contains("It does not play"));
     assert_eq!(ada.get(&format!("{UPLOADS}/{id}/file")).await.status(), StatusCode::NOT_FOUND);
+}
+
+#[tokio::test]
+async fn a_lost_video_stays_missing_although_the_household_has_a_file_of_it() {
+    let fixture = fixture().await.unwrap();
+    fixture.set_error("sm9", Some("removed"));
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    form_group(&nodes).await;
+    let [admin, mut member] = nodes;
+    let group = admin.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
+    let (shared, home) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    write_audio_folder(shared.path(), &[("sm9", "Kettle", &[])]).await;
+    import_folder(&member, shared.path(), Some(GROUP)).await;
+    until_video(&admin, "the group has the video", |video| video["manifest"].is_string()).await;
+    let author = member.id().await.unwrap();
+    member.stop().await.unwrap();
+    admin.cli_json(&["group", "remove", &author, "--force"]).await.unwrap();
+    let is_lost = async || {
+        let list = admin.get(&format!("/api/v1/groups/{group}/wanted")).await.unwrap_or_default();
+        list["items"][0]["cause"] == "lost"
+    };
+    admin.until("the video is listed as lost", async || Ok(is_lost().await)).await.unwrap();
+
+    write_audio_folder(home.path(), &[("sm9", "Kettle from an old disk", &[])]).await;
+    admin.cli_json(&["import", home.path().to_str().unwrap(), "--household"]).await.unwrap();
+    until_video(&admin, "the household has its file", |video| captures(video) == 2).await;
+    assert!(is_lost().await);
 }

@@ -120,7 +120,8 @@ pub(super) fn mark(deps: &Deps, file: &DonatedFile, draft: &mut Manifest) -> Res
     draft.tools.extend(tools);
     // A verified copy that has arrived since the acceptance is not lost.
     let video = deps.catalogue.video(&draft.video)?;
-    let state = video.map(|video| deps.safety.archive_state(&video)).transpose()?.flatten();
+    let shared = video.map(|video| deps.catalogue.captures.without_household(&video)).transpose()?;
+    let state = shared.map(|video| deps.safety.archive_state(&video)).transpose()?.flatten();
     let was_lost = state == Some(ArchiveState::Lost);
     DonationTag {
         group: file.group,

@@ -160,7 +160,7 @@ fn next_change(
     if is_archived {
         let was_lost = known.as_ref().is_some_and(|(details, _)| details.is_lost);
         let change = match was_lost {
-            true if deps.safety.archive_state(video)? == Some(ArchiveState::Archived) => Change::Recovered,
+            true if shared_state(deps, video)? == Some(ArchiveState::Archived) => Change::Recovered,
             false if may_be_lost && is_lost(deps, group, video)? => Change::Lost,
             _ => return Ok(None),
         };
@@ -228,8 +228,13 @@ fn is_lost(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<bool, Store
     Ok(groups.is_some_and(|groups| groups.contains(group))
         && !deps.safety.is_searching()
         && has_public_original(&video.id, &video.url)
-        && deps.safety.archive_state(video)? == Some(ArchiveState::Lost)
+        && shared_state(deps, video)? == Some(ArchiveState::Lost)
         && may_name(deps, group, video)?)
+}
+
+/// A file that only the household has does not bring a video back to its group.
+fn shared_state(deps: &Deps, video: &VideoRow) -> Result<Option<ArchiveState>, StoreError> {
+    deps.safety.archive_state(&deps.catalogue.captures.without_household(video)?)
 }
 
 /// A node that is alone in its group marks a deleted video only in its own database.

@@ -366,6 +366,21 @@ impl Captures {
         Ok(captures)
     }
 
+    /// A video without the captures that only the household has, for questions about its groups. Other members know nothing of
+    /// those captures. Never store the result.
+    pub fn without_household(&self, video: &VideoRow) -> Result<VideoRow, StoreError> {
+        let mut shared = video.clone();
+        for (capture, row) in self.of(video)? {
+            if row.groups == [self.groups.local()] {
+                shared.captures.retain(|other| *other != capture);
+                if shared.capture == Some(capture) {
+                    (shared.capture, shared.manifest) = (None, None);
+                }
+            }
+        }
+        Ok(shared)
+    }
+
     /// This node's own captures of a video.
     pub fn own(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut captures = self.of(video)?;

@@ -153,7 +153,19 @@ impl Copies {
 
     /// The copies of the version that is played.
     pub fn of_shown_version(&self, row: &VideoRow) -> Result<Option<VersionCopies>, ApiError> {
-        Ok(self.safety.assess(row)?.and_then(|found| found.versions.into_iter().next()))
+        Ok(self.assess_shown(row)?.and_then(|found| found.versions.into_iter().next()))
+    }
+
+    /// While a group's version is played, the copies of the household's version are not measured against the group's rules.
+    fn assess_shown(&self, row: &VideoRow) -> Result<Option<Assessment>, ApiError> {
+        let Some(found) = self.safety.assess(row)? else { return Ok(None) };
+        let household = [self.catalogue.groups().local()];
+        if found.versions.iter().all(|copies| copies.version.groups != household) {
+            return Ok(Some(found));
+        }
+        let shared = self.catalogue.captures.without_household(row)?;
+        let of_groups = if shared.capture.is_some() { self.safety.assess(&shared)? } else { None };
+        Ok(of_groups.filter(|assessment| assessment.is_ours).or(Some(found)))
     }
 
     /// The highest number of additional copies that the video's groups want.
@@ -166,7 +178,7 @@ impl Copies {
 
     /// Explains why this node does or does not store a copy.
     pub fn why_here(&self, row: &VideoRow) -> Result<Text, ApiError> {
-        let (Some(found), Some(plan)) = (self.safety.assess(row)?, self.planner.plan(row)?) else {
+        let (Some(found), Some(plan)) = (self.assess_shown(row)?, self.planner.plan(row)?) else {
             return Ok(tr("copy-free"));
         };
         if found.blocked_since.is_some() {
@@ -184,6 +196,7 @@ impl Copies {
         let me = self.catalogue.me();
         let wanted = self.wanted(row)? + 1;
         let is_here = found.worst().holders.contains(&me);
+        let is_safe = found.worst().state() == SafetyState::Safe;
         Ok(match &plan.action {
             Action::Fetch(fetch) if found.has_any_copy() || fetch.transfer != Transfer::NoSource => {
                 self.transfer_text(row, fetch.transfer)?
@@ -192,11 +205,9 @@ impl Copies {
             _ if wanted > 1 && !is_here && self.videos.deleted(&row.id)?.is_some() => tr("copy-deleted"),
             _ if !found.has_any_copy() => tr("copy-lost"),
             _ if wanted == 1 => tr("copy-free"),
-            _ if is_here && plan.safety == SafetyState::Safe => tr("copy-here").with("wanted", wanted),
+            _ if is_here && is_safe => tr("copy-here").with("wanted", wanted),
             _ if is_here => tr("copy-here-lacking").with("wanted", wanted),
-            _ if plan.safety == SafetyState::Safe => {
-                tr("copy-enough").with("there", found.worst().copies()).with("wanted", wanted)
-            }
+            _ if is_safe => tr("copy-enough").with("there", found.worst().copies()).with("wanted", wanted),
             _ => waiting_text(&plan, &me),
         })
     }

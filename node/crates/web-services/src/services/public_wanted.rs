@@ -234,7 +234,8 @@ impl PublicWanted {
         // Only members have the reports of all copies. Those of a mirror rely on their source's statement, as followers do.
         let has_own_count = has_reports
             || (is_archived && !details.is_lost && catalogue.groups().counts(group, &catalogue.me()));
-        let is_missing = match &local {
+        let shared = local.as_ref().map(|video| catalogue.captures.without_household(video)).transpose()?;
+        let is_missing = match &shared {
             Some(video) if has_own_count => self.safety.archive_state(video)? == Some(ArchiveState::Lost),
             Some(video) if absence == Absence::Lost => {
                 details.is_lost
