@@ -4,7 +4,11 @@ use std::time::Duration;
 
 use horahora_ledger::catalogue::Catalogue;
 use horahora_replication::own_disk;
-use horahora_system::{clock, tasks::Tasks};
+use horahora_system::{
+    clock,
+    disk::{Disk, DiskSpace},
+    tasks::Tasks,
+};
 use horahora_web_services::AppState;
 use tokio_util::sync::CancellationToken;
 
@@ -12,6 +16,11 @@ use tokio_util::sync::CancellationToken;
 const DISK_CHECK: Duration = Duration::from_secs(5);
 /// Free space in bytes that is enough to restart after the disk was full.
 const SPACE_TO_RESTART: u64 = 64 << 20;
+/// Bytes that the node occupies on a disk that is nearly full. Another program can take every free byte, and the node then needs
+/// these to restart and to move its copies to other members.
+const BALLAST_BYTES: u64 = 2 * SPACE_TO_RESTART;
+/// A disk is nearly full while its free space is below this multiple of the reserve.
+const NEARLY_FULL_FACTOR: u64 = 5;
 /// Delay before a restart after a crash of a background task, because it may crash again.
 const CRASH_DELAY: Duration = Duration::from_secs(600);
 
@@ -29,7 +38,7 @@ fn restart_after_full_disk(state: &AppState, failed: CancellationToken, tasks: &
     let restart = state.restart.clone();
     let space = state.config.space.clone();
     tasks.spawn("mend-store", async move {
-        failed.cancelled().await;
+        failed.run_until_cancelled(hold_ballast(&space)).await;
         tracing::error!("the database could not write; the node restarts when the disk has free space");
         loop {
             tokio::time::sleep(DISK_CHECK).await;
@@ -40,6 +49,23 @@ fn restart_after_full_disk(state: &AppState, failed: CancellationToken, tasks: &
             }
         }
     });
+}
+
+/// Occupies the ballast once the disk is nearly full, until the future is dropped.
+async fn hold_ballast(disk: &Disk) {
+    while !disk.data_room().is_ok_and(needs_ballast) {
+        tokio::time::sleep(DISK_CHECK).await;
+    }
+    // Some file systems cannot reserve space, and further attempts would keep their disks awake.
+    let _ballast = disk.occupy(BALLAST_BYTES).inspect_err(|error| {
+        tracing::debug!("could not set disk space aside for a restart after a full disk: {error}");
+    });
+    std::future::pending::<()>().await;
+}
+
+/// Below the reserve, the database needs the space that is left.
+fn needs_ballast(DiskSpace { free, keep_free, .. }: DiskSpace) -> bool {
+    (keep_free.max(2 * BALLAST_BYTES)..keep_free.saturating_mul(NEARLY_FULL_FACTOR)).contains(&free)
 }
 
 /// Restarts the node after the clock was set back. Otherwise many delays would last until the clock reaches the old time again.
@@ -65,4 +91,25 @@ fn restart_after_crash(state: &AppState, tasks: &Tasks) {
         tokio::time::sleep(pause).await;
         restart.cancel();
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_nearly_full_disk_above_its_reserve_needs_ballast() {
+        for (free_mb, keep_free_mb, expected) in [
+            (5_000, 1_000, false),
+            (4_999, 1_000, true),
+            (1_000, 1_000, true),
+            (999, 1_000, false),
+            (200, 100, false),
+            (1_000, 0, false),
+        ] {
+            let (free, keep_free) = (free_mb * 1_000_000, keep_free_mb * 1_000_000);
+            let disk_space = DiskSpace { free, total: u64::MAX, keep_free };
+            assert_eq!(needs_ballast(disk_space), expected, "{disk_space:?}");
+        }
+    }
 }

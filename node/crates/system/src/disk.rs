@@ -296,7 +296,12 @@ impl Disk {
 
     /// The current space on the disk that has the videos.
     pub fn room(&self) -> io::Result<DiskSpace> {
-        self.room_in(BLOBS).or_else(|_| self.room_in(""))
+        self.room_in(BLOBS).or_else(|_| self.data_room())
+    }
+
+    /// The current space on the disk of the data folder itself.
+    pub fn data_room(&self) -> io::Result<DiskSpace> {
+        self.room_in("")
     }
 
     /// The label of the disk that has the videos.
@@ -381,11 +386,14 @@ impl Disk {
     /// systems that cannot reserve space always pass.
     #[must_use]
     pub fn can_write(&self, bytes: u64) -> bool {
-        let reserve = || {
-            let file = tempfile::tempfile_in(&*self.dir)?;
-            linux::files::reserve(&file, bytes)
-        };
-        !reserve().is_err_and(|error: io::Error| is_full(&error))
+        !self.occupy(bytes).is_err_and(|error| is_full(&error))
+    }
+
+    /// Takes `bytes` on the disk of the data folder until the file is closed. The file has no name, so it outlasts no process.
+    pub fn occupy(&self, bytes: u64) -> io::Result<fs::File> {
+        let file = tempfile::tempfile_in(&*self.dir)?;
+        linux::files::reserve(&file, bytes)?;
+        Ok(file)
     }
 
     /// The largest request that was refused since the last call. 0 if there was none.

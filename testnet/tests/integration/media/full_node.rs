@@ -52,7 +52,7 @@ async fn set(node: &Node, settings: &Value) {
 mod system {
     use std::io::Write as _;
 
-    use horahora_testnet::chaos::mounted::Mounted;
+    use horahora_testnet::{chaos::mounted::Mounted, ports::free_port};
 
     use super::{
         App, Method, Node, PASSWORD, StatusCode, fs, holder, items, join, json, watch, watch_from_memory,
@@ -87,6 +87,32 @@ mod system {
         watch(&viewer, &app, &holder, &videos).await;
         holder.kill().await.unwrap();
         watch_from_memory(&viewer, &videos[0]).await;
+    }
+
+    #[tokio::test]
+    async fn the_database_writes_again_after_another_program_has_taken_every_free_byte() {
+        let disk = Mounted::new(&["-t", "tmpfs", "-o", "size=400M", "tmpfs"]).await.unwrap();
+        // The node restarts, and must be reachable at the same address.
+        let http = format!("127.0.0.1:{}", free_port().unwrap());
+        let options = ["--keep-free-mb", "100", "--http", &http];
+        let node = Node::start_in(&disk.path().join("node"), &options).await.unwrap();
+        let has_ballast = async || {
+            let info = node.get_as_admin("/api/v1/node").await?;
+            Ok(info["disk"]["free"].as_u64().is_some_and(|free| free < 300_000_000))
+        };
+        node.until("the node has set space aside", has_ballast).await.unwrap();
+        let mut filler = fs::File::create(disk.path().join("filler")).unwrap();
+        while filler.write_all(&[0; 4096]).is_ok() {}
+        let mut number = 0;
+        let mut create_group = async || {
+            number += 1;
+            let group = json!({ "name": format!("Group {number}"), "private": true });
+            node.post("/api/v1/groups", &group).await.ok().map(|response| response.status())
+        };
+        let is_refused = async || Ok(create_group().await == Some(StatusCode::INSUFFICIENT_STORAGE));
+        node.until("the database cannot write", is_refused).await.unwrap();
+        let is_accepted = async || Ok(create_group().await.is_some_and(|status| status.is_success()));
+        node.until("the database writes again", is_accepted).await.unwrap();
     }
 }
 
