@@ -22,7 +22,7 @@ pub use count::{Basis, Count, CountedGroup, Peers, SafetyState, count};
 pub use facts::{Facts, Gap, GapKind, GroupFacts, Job, Loss, Phase, Reason, Removal, VersionFacts};
 pub use fetch::{Fetch, Purpose, Transfer};
 use horahora_protocol::group::GroupId;
-pub use needs::{Choice, Need, Needs};
+pub use needs::{Choice, Need, Needs, NodeLimits};
 pub use placement::Placement;
 pub use progress::Progress;
 pub use release::{Ending, Kind, Release, last_resort};

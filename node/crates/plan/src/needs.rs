@@ -18,6 +18,27 @@ pub struct Need {
     pub excess: u64,
 }
 
+/// The state of the limits that apply to the node as a whole, in bytes.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct NodeLimits {
+    /// Stored videos beyond `mirror_gb`.
+    pub beyond_quota: u64,
+    /// Size of the data folder beyond `total_gb`.
+    pub beyond_total: u64,
+    /// Free space on the disk of the videos.
+    pub free: u64,
+    pub keep_free: u64,
+}
+
+impl NodeLimits {
+    /// The node's [`Need::excess`]. The reserve counts, because the database and other programs keep writing after the copies have
+    /// filled the disk.
+    #[must_use]
+    pub fn excess(self) -> u64 {
+        self.beyond_quota.max(self.beyond_total).max(self.keep_free.saturating_sub(self.free))
+    }
+}
+
 /// Bytes to free on the node as a whole, and in each group with a budget.
 #[derive(Debug, Clone, Default)]
 pub struct Needs {

@@ -125,6 +125,13 @@ impl StorageQuota {
         self.max_video_bytes().map_or(0, |most| stored_bytes.saturating_sub(most))
     }
 
+    /// Bytes by which the data folder exceeds `total_gb`.
+    #[must_use]
+    pub fn beyond_limit(&self) -> u64 {
+        let Some((limit, disk)) = self.limit().zip(self.disk()) else { return 0 };
+        self.space.usage.at_least(disk.free).map_or(0, |used| used.saturating_sub(limit.most))
+    }
+
     /// Bytes that can be written to the data folder now, whatever `mirror_gb` allows.
     #[must_use]
     pub fn writable(&self) -> u64 {
@@ -516,7 +523,10 @@ mod tests {
         assert!((4 << 20..5 << 20).contains(&limit.used), "{limit:?}");
         let share = StorageQuota::new(disk.clone(), String::new(), 0);
         assert!(share.room(0) <= 2 << 20 && share.room(0) > 0);
-        assert_eq!(share.lacking(4 << 20), 0);
+        assert_eq!((share.lacking(4 << 20), share.beyond_limit()), (0, 0));
+        disk.set_limit(Some(1 << 20));
+        assert_eq!(share.beyond_limit(), limit.used - (1 << 20));
+        disk.set_limit(Some(6 << 20));
         assert!(disk.check(1 << 20).is_ok());
         let refused = disk.check(3 << 20).unwrap_err();
         let message = refused.to_string();

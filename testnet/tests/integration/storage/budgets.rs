@@ -164,7 +164,7 @@ async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
 }
 
 #[tokio::test]
-async fn a_copy_moves_to_another_member_when_other_files_fill_the_disk() {
+async fn a_copy_moves_to_another_member_when_the_disk_is_full_or_the_limit_is_lowered() {
     let fixture = fixture().await.unwrap();
     let nodes = members(&fixture, &["attic", "barn", "cellar"]).await;
     let [attic, barn, cellar] = &nodes[..] else { unreachable!() };
@@ -181,6 +181,14 @@ async fn a_copy_moves_to_another_member_when_other_files_fill_the_disk() {
     set(barn, "keep_free_mb", "1000000000").await;
     barn.until("the copy has moved", async || Ok(storage_state(barn, FIRST).await == "none")).await.unwrap();
     for node in [attic, cellar] {
+        assert_eq!(storage_state(node, FIRST).await, "whole");
+    }
+
+    set(barn, "keep_free_mb", "1").await;
+    set(cellar, "total_gb", "1 kB").await;
+    let has_moved = async || Ok(storage_state(cellar, FIRST).await == "none");
+    cellar.until("the copy has moved back", has_moved).await.unwrap();
+    for node in [attic, barn] {
         assert_eq!(storage_state(node, FIRST).await, "whole");
     }
 }

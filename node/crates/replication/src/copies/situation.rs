@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use horahora_archive::safety::Census;
 use horahora_ledger::{budgets::GroupSpace, groups::View};
-use horahora_plan::{Need, Needs, Peers, Roster, Situation};
+use horahora_plan::{Need, Needs, NodeLimits, Peers, Roster, Situation};
 use horahora_protocol::{Cid, NodeId, group::GroupId, holdings::mark, placement::Member};
 use horahora_system::clock;
 
@@ -115,11 +115,16 @@ fn needs(deps: &Deps) -> Needs {
     let stored = catalogue.holdings.totals().bytes;
     let shortages = catalogue.budgets.shortages();
     let own = shortages.get(&None).map_or(0, |bytes| bytes.saturating_sub(share.writable()));
-    // The database and other programs keep writing after the copies have filled the disk. Copies in a bucket free nothing on it.
+    // Copies in a bucket free nothing on the disk.
     let disk = share.space.room().ok().filter(|_| !catalogue.blobs().has_bucket());
-    let used_reserve = disk.map_or(0, |disk| disk.keep_free.saturating_sub(disk.free));
-    let excess = share.excess(stored).max(used_reserve);
-    let node = Need { wanted: share.lacking(stored).max(own), excess };
+    let (free, keep_free) = disk.map_or((0, 0), |disk| (disk.free, disk.keep_free));
+    let limits = NodeLimits {
+        beyond_quota: share.excess(stored),
+        beyond_total: share.beyond_limit(),
+        free,
+        keep_free,
+    };
+    let node = Need { wanted: share.lacking(stored).max(own), excess: limits.excess() };
     let mut needs = Needs { node, ..Needs::default() };
     for view in catalogue.groups().all().iter().filter(|view| catalogue.groups().takes_part(view)) {
         let own = deps.safety.space().of(&view.id);

@@ -56,6 +56,14 @@ impl Usage {
         state.last.map(|last| last.bytes + last.free.saturating_sub(free).min(state.requested))
     }
 
+    /// The measured bytes, without those that deletions may have freed since. The next measurement can be minutes away.
+    pub(super) fn at_least(&self, free: u64) -> Option<u64> {
+        let state = self.0.lock();
+        let last = state.last?;
+        let freed = if state.has_changed || state.is_running { free.saturating_sub(last.free) } else { 0 };
+        Some(last.bytes.saturating_sub(freed))
+    }
+
     pub(super) fn note_change(&self) {
         self.0.lock().has_changed = true;
     }
@@ -118,6 +126,15 @@ fn size_of(dir: &Path) -> io::Result<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn deletions_count_before_the_next_measurement() {
+        let usage = Usage::default();
+        usage.0.lock().last = Some(Measured { bytes: 100, free: 500, next_ms: u64::MAX, day: 0 });
+        assert_eq!(usage.at_least(530), Some(100), "another program has freed the space");
+        usage.note_change();
+        assert_eq!([470, 530].map(|free| usage.at_least(free)), [Some(100), Some(70)]);
+    }
 
     #[test]
     fn files_with_several_names_count_once() {
