@@ -490,7 +490,13 @@ impl Census<'_> {
         let catalogue = &self.safety.catalogue;
         let groups = self.counted_groups(video, &version)?;
         let is_here = self.is_mounted(video) && catalogue.holdings.is_stored(&version)?;
-        let reported = self.believed_holders(&version, is_here);
+        let reported = horahora_plan::believed_holders(
+            &groups,
+            catalogue.reported_holders(&version),
+            is_here,
+            |group, node| catalogue.copies().has_report(group, node),
+            |group, node| catalogue.groups().counts(group, node),
+        );
         let mut count = horahora_plan::count(&groups, &reported, is_here, self);
         let mut encrypted = Vec::new();
         if count.holders.is_empty() && version.standing == Standing::Overwritten {
@@ -507,24 +513,6 @@ impl Census<'_> {
             if count.holders.is_empty() { losses::deleted_by(catalogue, &version)? } else { Vec::new() };
         let is_leftover = is_leftover(catalogue, video, &version)?;
         Ok(VersionCopies { version, count, reported, encrypted, deleted_by, is_leftover })
-    }
-
-    /// An author of which this node has no report may have given its copy up long ago. It keeps a video from counting as
-    /// lost, but adds nothing to other copies.
-    fn believed_holders(&self, version: &Version, is_here: bool) -> Vec<NodeId> {
-        let catalogue = &self.safety.catalogue;
-        let mut holders = catalogue.reported_holders(version);
-        let has_report =
-            |node: &NodeId| version.groups.iter().any(|group| catalogue.copies().has_report(group, node));
-        let is_known = |node: &NodeId| {
-            has_report(node) && version.groups.iter().any(|group| catalogue.groups().counts(group, node))
-        };
-        let is_joined = version.groups.iter().any(|group| self.joined.contains(group));
-        // A follower gets no passed reports, so only its own copy makes it doubt the author. Captures without groups have no reports.
-        if (is_here && !version.groups.is_empty()) || (is_joined && holders.iter().any(is_known)) {
-            holders.retain(has_report);
-        }
-        holders
     }
 
     fn counted_groups(&self, video: &VideoRow, version: &Version) -> Result<Vec<CountedGroup>, StoreError> {

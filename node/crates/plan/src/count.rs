@@ -147,6 +147,27 @@ impl Count {
     }
 }
 
+/// The other nodes whose copies to [`count`]. An author of which this node has no report may have given its copy up long ago. It
+/// keeps a video from counting as lost, but adds nothing to other copies.
+#[must_use]
+pub fn believed_holders(
+    groups: &[CountedGroup],
+    mut holders: Vec<NodeId>,
+    is_here: bool,
+    has_report: impl Fn(&GroupId, &NodeId) -> bool,
+    is_member: impl Fn(&GroupId, &NodeId) -> bool,
+) -> Vec<NodeId> {
+    let has_reported = |node: &NodeId| groups.iter().any(|group| has_report(&group.id, node));
+    let is_known =
+        |node: &NodeId| has_reported(node) && groups.iter().any(|group| is_member(&group.id, node));
+    let is_joined = groups.iter().any(|group| group.is_joined);
+    // A follower gets no passed reports, so only its own copy makes it doubt the author. Captures without groups have no reports.
+    if (is_here && !groups.is_empty()) || (is_joined && holders.iter().any(is_known)) {
+        holders.retain(has_reported);
+    }
+    holders
+}
+
 /// Counts the plain copies of a version in these groups. `reported` are the other nodes that had one at their latest report.
 #[must_use]
 pub fn count(groups: &[CountedGroup], reported: &[NodeId], is_here: bool, peers: &impl Peers) -> Count {

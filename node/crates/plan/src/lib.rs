@@ -4,6 +4,7 @@
 //! nodes report, and no node moves the copies of another. Space is shared among videos, so [`Needs::choose`] ranks the copies that
 //! may go in a second step, and [`volunteer::choose`] the videos of a group that this node only follows.
 
+mod absence;
 mod count;
 pub mod deletion;
 mod facts;
@@ -18,7 +19,8 @@ mod standing;
 pub mod volunteer;
 mod wish;
 
-pub use count::{Basis, Count, CountedGroup, Peers, SafetyState, count};
+pub use absence::{Absence, Uptime};
+pub use count::{Basis, Count, CountedGroup, Peers, SafetyState, believed_holders, count};
 pub use facts::{Facts, Gap, GapKind, GroupFacts, Job, Loss, Phase, Reason, Removal, VersionFacts};
 pub use fetch::{Fetch, Purpose, Transfer};
 use horahora_protocol::group::GroupId;
