@@ -10,6 +10,7 @@ mod knowledge;
 mod manifests;
 mod requests;
 mod rules;
+pub mod shifts;
 mod volunteer;
 mod worker;
 mod world;
@@ -59,10 +60,14 @@ impl std::error::Error for Failure {}
 pub fn run(options: &Options) -> Result<Figures, Failure> {
     let mut figures = Figures::default();
     for seed in options.seed..options.seed + options.histories {
-        let events = events::history(seed);
-        match play(seed, &events, options.fault) {
-            Ok(more) => figures.add(&more),
-            Err(violation) => return Err(shrink(Failure { seed, events, violation }, options.fault)),
+        // The histories of full disks have too few kinds of events for the other faults.
+        let has_full_disks = options.fault.is_none_or(|fault| fault == Fault::IgnoresFullDisk);
+        let full_disks = has_full_disks.then(|| events::history_of_full_disks(seed));
+        for events in [events::history(seed)].into_iter().chain(full_disks) {
+            match play(seed, &events, options.fault) {
+                Ok(more) => figures.add(&more),
+                Err(violation) => return Err(shrink(Failure { seed, events, violation }, options.fault)),
+            }
         }
     }
     Ok(figures)

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use horahora_plan::mirror::Choice;
 use horahora_sim::copies::{
     Event::{self, *},
-    Fault, Figures, Options, Rule, play, run,
+    Fault, Figures, Options, Rule, play, run, shifts,
 };
 
 /// Nodes 0 to 2 are in group 0, and nodes 3 to 5 in group 1. Nodes 7 and 8 are in none.
@@ -25,6 +25,7 @@ fn rule_of(fault: Fault) -> Rule {
         }
         Fault::NoRescue | Fault::OnlyCopierKeepsManifest | Fault::WaitsForPaused => Rule::CopiesAreMade,
         Fault::FetchesWhileFreeing => Rule::WorkEnds,
+        Fault::IgnoresFullDisk => Rule::CopiesLeaveFullDisks,
         Fault::RemovesSource => Rule::TakeoverIsPossible,
     }
 }
@@ -53,6 +54,16 @@ fn seeded_histories_break_no_rule() {
         figures.takeovers,
     ];
     assert!(!covered.contains(&0), "{figures:?}");
+}
+
+#[test]
+fn members_in_shifts_and_volunteers_count_the_copies_that_exist() {
+    let first_failure = |fault| (0..100).find_map(|seed| Some((seed, shifts::play(seed, fault).err()?)));
+    let failure = first_failure(None);
+    assert!(failure.is_none(), "{failure:?}");
+    for fault in [shifts::Fault::IgnoresPassedReports, shifts::Fault::CountsUnmetAuthor] {
+        assert!(first_failure(Some(fault)).is_some(), "{fault:?} breaks no rule");
+    }
 }
 
 #[test]

@@ -29,6 +29,11 @@ pub enum Event {
         node: usize,
         bytes: u64,
     },
+    /// Other programs take all free space on a node's disk and keep doing so, or give it back.
+    FullDisk {
+        node: usize,
+        is_full: bool,
+    },
     Policy {
         group: usize,
         extra_copies: u32,
@@ -219,6 +224,28 @@ pub(super) fn history(seed: u64) -> Vec<Event> {
     events
 }
 
+/// A history of one group in which only the disks are short of space.
+pub(super) fn history_of_full_disks(seed: u64) -> Vec<Event> {
+    let mut rng = Rng::with_seed(seed);
+    let members = &[0, 1, 2, NODES - 2, NODES - 1][..rng.usize(3..=5)];
+    let mut events: Vec<_> = members[3..].iter().map(|node| Event::Join { node: *node, group: 0 }).collect();
+    for step in 0..EVENTS / 4 {
+        let (node, video) = (members[rng.usize(..members.len())], rng.usize(..VIDEOS));
+        events.push(match rng.u8(..if step < 3 { 2 } else { 10 }) {
+            0..2 => {
+                Event::Add { node, video, bytes: rng.u64(10..20), is_upload: rng.bool(), is_household: false }
+            }
+            2..5 => Event::FullDisk { node, is_full: true },
+            5 => Event::FullDisk { node, is_full: false },
+            6 => Event::Holiday { node },
+            7 => Event::Return { node },
+            _ => Event::Calm,
+        });
+        events.push(Event::Minutes(rng.u64(1..30)));
+    }
+    events
+}
+
 pub(super) fn apply(world: &mut World, event: Event) -> Result<(), Violation> {
     // No two events have the same time.
     world.now_ms += 1;
@@ -227,6 +254,7 @@ pub(super) fn apply(world: &mut World, event: Event) -> Result<(), Violation> {
             return add(world, (node, video), bytes, is_upload, is_household);
         }
         Event::Budget { node, bytes } => world.nodes[node].budget = bytes,
+        Event::FullDisk { node, is_full } => world.nodes[node].is_disk_full = is_full,
         Event::Volunteer { node, group, bytes } if world.log.groups[node].is_none() => {
             world.nodes[node].helps.get_or_insert(group);
             return volunteer::change_offer(world, node, bytes);

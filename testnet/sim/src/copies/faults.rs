@@ -21,6 +21,8 @@ pub enum Fault {
     RemovesSource,
     /// A member that makes no progress is chosen for ever
     WaitsForPaused,
+    /// A member keeps its copies while other files use the reserve of its disk
+    IgnoresFullDisk,
     /// A request that is applied again ends a later deletion
     EarlierRequestEndsDeletion,
     /// The request of another member ends a deletion

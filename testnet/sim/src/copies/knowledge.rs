@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_plan::{
-    Contact, CountedGroup, Facts, Gap, GapKind, GroupFacts, Job, Loss, MAX_OFFLINE_MS, Need, Needs, Peers,
-    Phase, Reason, Removal, Roster, Situation, VersionFacts, count, mirror, volunteer::Selection,
+    Contact, CountedGroup, Facts, Gap, GapKind, GroupFacts, Job, Loss, MAX_OFFLINE_MS, Need, Needs,
+    NodeLimits, Peers, Phase, Reason, Removal, Roster, Situation, VersionFacts, count, mirror,
+    volunteer::Selection,
 };
 use horahora_protocol::{NodeId, placement::Member};
 
 use super::{
     Fault, manifests,
-    world::{DISK_BYTES, GROUPS, MINUTE_MS, NODES, Node, Video, World, node_id},
+    world::{DISK_BYTES, GROUPS, KEEP_FREE_BYTES, MINUTE_MS, NODES, Node, Video, World, node_id},
 };
 
 /// Time after which a node no longer waits for the copy of another.
@@ -70,16 +71,19 @@ impl<'a> Knowledge<'a> {
             self.situation.needs.node = need;
             return;
         };
+        let free = if node.is_disk_full && !world.has_fault(Fault::IgnoresFullDisk) { 0 } else { DISK_BYTES };
+        let limits = NodeLimits { free, keep_free: KEEP_FREE_BYTES, ..NodeLimits::default() };
+        self.situation.needs.node.excess = limits.excess();
         let id = world.group_ids[group];
         let is_careless = world.has_fault(Fault::FetchesWhileFreeing);
         let mirror_room = if is_careless { DISK_BYTES } else { room.saturating_sub(node.shortage) };
-        let mut roster = Roster { room, mirror_room, capacity: node.budget, ..Roster::default() };
+        let mut roster = Roster { room, mirror_room, capacity: node.capacity(), ..Roster::default() };
         for other in 0..NODES {
             let standing = self.situation.standing(&id, &node_id(other));
             let report = node.reports[other].filter(|report| report.group == group);
             roster.awaits_report |= other != me && report.is_none() && standing.counts();
             let space = if other == me {
-                Some((node.budget, room))
+                Some((node.capacity(), room))
             } else {
                 report.map(|one| (one.capacity, one.room))
             };

@@ -34,6 +34,8 @@ pub enum Rule {
     WorkEnds,
     /// Every member of a mirror can take over its source, also when the source is gone.
     TakeoverIsPossible,
+    /// A member with a full disk keeps no copy that the other members could store.
+    CopiesLeaveFullDisks,
 }
 
 #[derive(Debug)]
@@ -42,7 +44,7 @@ pub struct Violation {
     pub problem: String,
 }
 
-fn ensure(holds: bool, rule: Rule, problem: impl FnOnce() -> String) -> Result<(), Violation> {
+pub(super) fn ensure(holds: bool, rule: Rule, problem: impl FnOnce() -> String) -> Result<(), Violation> {
     if holds { Ok(()) } else { Err(Violation { rule, problem: problem() }) }
 }
 
@@ -137,6 +139,7 @@ pub(super) fn check_when_calm(world: &mut World) -> Result<(), Violation> {
             check_volunteer(world, node)?;
             continue;
         };
+        check_full_disk(world, node, group)?;
         let mut sources =
             (0..GROUPS).filter(|source| world.log.mirrors[group][*source] == Some(mirror::Choice::Allow));
         sources.try_for_each(|source| check_takeover(world, node, source))?;
@@ -161,6 +164,28 @@ pub(super) fn check_when_calm(world: &mut World) -> Result<(), Violation> {
         }
     }
     Ok(())
+}
+
+fn check_full_disk(world: &World, node: usize, group: usize) -> Result<(), Violation> {
+    if !world.nodes[node].is_disk_full {
+        return Ok(());
+    }
+    let wanted = world.log.extra_copies[group] as usize + 1;
+    world.log.videos().try_for_each(|(index, video)| {
+        let local = world.nodes[node].videos[index];
+        let is_own = local.is_local || (video.is_upload && video.author == node);
+        let may_move = local.is_stored && !(is_own || local.is_pinned || local.is_in_use);
+        let can_store = |other: &usize| {
+            world.log.groups[*other] == Some(group)
+                && !world.nodes[*other].is_disk_full
+                && (world.offers(*other, index) || world.room(*other) > video.bytes)
+        };
+        ensure(
+            !may_move || world.online().filter(can_store).count() < wanted,
+            Rule::CopiesLeaveFullDisks,
+            || format!("node {node} keeps video {index} on its full disk"),
+        )
+    })
 }
 
 /// A volunteer at rest has no space for a further video that a member could send.

@@ -18,6 +18,7 @@ pub(super) const MINUTE_MS: u64 = 60_000;
 pub(super) const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 /// Free disk space of every node, besides its budget.
 pub(super) const DISK_BYTES: u64 = 1_000;
+pub(super) const KEEP_FREE_BYTES: u64 = 500;
 
 /// Time between two observations of the others' progress.
 const OBSERVATION_MS: u64 = 30 * MINUTE_MS;
@@ -107,6 +108,8 @@ pub(super) struct Node {
     pub(super) open: Vec<(Subject, Vec<NodeId>)>,
     pub(super) uptime_ms: u64,
     pub(super) budget: u64,
+    /// Whether other programs take all free space, including the reserve.
+    pub(super) is_disk_full: bool,
     /// The group for which it volunteers.
     pub(super) helps: Option<usize>,
     /// The size that it gives to that group.
@@ -183,6 +186,12 @@ pub(super) fn node_number(id: &NodeId) -> usize {
     usize::from(id.public_key()[0])
 }
 
+impl Node {
+    pub(super) fn capacity(&self) -> u64 {
+        if self.is_disk_full { 0 } else { self.budget }
+    }
+}
+
 impl Log {
     pub(super) fn videos(&self) -> impl Iterator<Item = (usize, &Video)> {
         self.videos.iter().enumerate().filter_map(|(index, video)| Some((index, video.as_ref()?)))
@@ -230,6 +239,7 @@ impl World {
             open: Vec::new(),
             uptime_ms: 0,
             budget: 200,
+            is_disk_full: false,
             helps: None,
             offer: 0,
             shortage: 0,
@@ -296,7 +306,7 @@ impl World {
     }
 
     pub(super) fn room(&self, node: usize) -> u64 {
-        self.nodes[node].budget.saturating_sub(self.used(node))
+        self.nodes[node].capacity().saturating_sub(self.used(node))
     }
 
     /// Adds an entry. Its writer has all earlier ones.
@@ -380,7 +390,7 @@ impl World {
             }),
             refused: node.videos.map(|local| local.deleted_at.is_some() || local.is_declined),
             room: self.room(member),
-            capacity: node.budget,
+            capacity: node.capacity(),
         })
     }
 }
