@@ -2767,7 +2767,7 @@ health-bytes-healed = Unless you changed or deleted a file in the node's folder,
 health-bytes-lost = { $n ->
     [one] “{ $title }” has damaged parts that no connected node has.
    *[other] { $n } videos, including “{ $title }”, have damaged parts that no connected node has.
-} They are repaired automatically when a node with a copy connects. To download them again from the original site, add the link again. The disk may be failing: check it with smartctl, and make a backup.
+} The node repairs them automatically, from a node with a copy or else from their original site. The disk may be failing: check it with smartctl, and make a backup.
 health-bytes-damaged = Some data is damaged.
 health-bytes-repaired = { $n ->
     [one] 1 damaged video was repaired.

@@ -2555,7 +2555,7 @@ health-bytes-healed = 如果没有修改或删除过节点文件夹中的文件�
 health-bytes-lost = { $n ->
     [1] “{ $title }”有部分损坏，已连接的节点都没有这部分数据。
    *[other] “{ $title }”等 { $n } 个视频有部分损坏，已连接的节点都没有这部分数据。
-} 有这些数据的节点连接后会自动修复；再次添加该链接即可从源站重新下载。磁盘可能即将损坏。请用 smartctl 检查磁盘，并备份节点。
+} 本节点会自动从有这些数据的节点修复；没有这样的节点时，会从源站重新下载。磁盘可能即将损坏。请用 smartctl 检查磁盘，并备份节点。
 health-bytes-damaged = 有损坏的数据尚未修复。
 health-bytes-repaired = 已修复 { $n } 个损坏的视频。
 health-bytes-stopped = 校验已中断：{ $why }
