@@ -102,7 +102,11 @@ pub fn belonging(history: &History, case: &Case, step: Step) -> Belonging {
 #[must_use]
 pub fn decision(history: &History, votes: &[Vote]) -> Option<Vote> {
     let judgement = Judgement { history, case: &Case::default(), votes: in_order(votes) };
-    judgement.decisions().into_iter().max_by_key(|vote| vote.order()).cloned()
+    let is_rejection = |vote: &Vote| vote.ruling == Ruling::Refused;
+    let latest = judgement.decisions().into_iter().max_by_key(|vote| vote.order())?;
+    let rejections =
+        judgement.decisions().into_iter().filter(|vote| is_rejection(latest) && is_rejection(vote));
+    Some(rejections.max_by_key(|vote| (vote.reach, vote.order())).unwrap_or(latest).clone())
 }
 
 /// The number of nodes that approve a subject. The votes must be of one step.
@@ -226,21 +230,35 @@ impl<'a> Judgement<'a> {
         }
     }
 
-    /// The latest vote on each subject in each step, without those of members that the admins overrule.
+    /// The latest vote on each subject in each step, without those of members that the admins overrule. An admin's
+    /// rejection stays beside a later one with a shorter reach, because blocking again must not show a video on any node.
     fn decisions(&self) -> Vec<&'a Vote> {
         let latest = |counts: &dyn Fn(&Vote) -> bool| -> Vec<&'a Vote> {
             let votes = self.votes.iter().filter(|vote| counts(vote));
             BTreeMap::from_iter(votes.map(|vote| ((vote.step, &vote.subject), *vote))).into_values().collect()
         };
         let of_admins = latest(&|vote| vote.is_admin);
-        latest(&|vote| {
+        let counts = |vote: &Vote| {
             let period = self.history.at(vote.at);
             let is_unasked = period.is_governed && period.rule(vote.step) == Approve::Never;
             let overrules = |admin: &&Vote| {
                 admin.step == vote.step && admin.ruling != Ruling::Open && self.outranks(admin, vote)
             };
             vote.is_admin || !(is_unasked || of_admins.iter().any(overrules))
-        })
+        };
+        let mut decisions = latest(&counts);
+        for last in decisions.clone().into_iter().filter(|vote| vote.reach == Reach::Group) {
+            let wider = self
+                .votes
+                .iter()
+                .copied()
+                .rev()
+                .filter(|vote| (vote.step, &vote.subject) == (last.step, &last.subject) && counts(vote))
+                .take_while(|vote| vote.ruling == Ruling::Refused)
+                .find(|vote| vote.is_admin && vote.reach == Reach::Everywhere);
+            decisions.extend(wider);
+        }
+        decisions
     }
 
     /// Whether the admins governed when the later of the two votes was written, and only the first is theirs.

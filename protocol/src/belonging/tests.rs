@@ -6,7 +6,7 @@ use Step::{Fetch, Show};
 
 use super::{
     Approve, Belonging, Case, History, NodeId, Period, Reach, Ruling, Step, Subject, Timestamp, Vote,
-    belonging,
+    belonging, decision,
 };
 
 const ADMIN: u8 = 1;
@@ -115,6 +115,23 @@ fn the_wider_reach_of_two_rejections_counts() {
     let case = Case { votes: vec![junk, vote(5, ADMIN, Refused, tag(), Fetch)], ..Case::default() };
     let found = belonging(&History::default(), &case, Show);
     assert!(matches!(found, Belonging::Rejected(Vote { reach: Reach::Everywhere, .. })), "{found:?}");
+}
+
+#[test]
+fn blocking_again_shortens_the_reach_only_after_an_undoing() {
+    let ruled = |at, by, ruling| vote(at, by, ruling, video(), Fetch);
+    let junk = |at| Vote { reach: Reach::Group, ..ruled(at, ADMIN, Refused) };
+    for (votes, reach) in [
+        (vec![ruled(5, ADMIN, Refused), junk(6), junk(7)], Reach::Everywhere),
+        (vec![junk(5), ruled(6, ADMIN, Refused)], Reach::Everywhere),
+        (vec![ruled(5, ADMIN, Refused), ruled(6, ADMIN, Open), junk(7)], Reach::Group),
+        (vec![ruled(5, MEMBER, Refused), junk(6)], Reach::Group),
+    ] {
+        let listed = decision(&History::default(), &votes).unwrap();
+        assert_eq!(listed.reach, reach, "{votes:?}");
+        let case = Case { votes, entered: Some(Timestamp(1)), ..Case::default() };
+        assert_eq!(belonging(&History::default(), &case, Show), Belonging::Rejected(listed));
+    }
 }
 
 /// Plays random votes, changes of rules and the entry of the video, one per millisecond.

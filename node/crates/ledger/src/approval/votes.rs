@@ -90,9 +90,9 @@ impl Votes {
         self.votes.retain(|vote| vote.by != *node);
     }
 
-    /// Whether a rejection was written as a block.
+    /// Whether a rejection was written as a block, or a block has repeated it.
     pub(super) fn has_block(&self, rejection: &belonging::Vote) -> bool {
-        self.votes.iter().any(|vote| vote.is_block && (vote.by, vote.at) == (rejection.by, rejection.at))
+        self.votes.iter().any(|vote| vote.is_block && (vote.at, vote.by) >= (rejection.at, rejection.by))
     }
 
     pub(super) fn latest_time(&self) -> Option<Timestamp> {
