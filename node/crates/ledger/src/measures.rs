@@ -151,15 +151,6 @@ impl EffectiveMeasures {
         Ok(shown.is_some_and(|row| self.open_groups(video, &row, Action::TakeDown).is_empty()))
     }
 
-    /// Whether this node or its trusted lists have taken a video down. A takedown as an admin of `group` does not count.
-    pub(crate) fn is_taken_down_locally(&self, video: &VideoId, group: &GroupId) -> Result<bool, StoreError> {
-        let Some(row) = self.store.get(&VIDEOS, video.as_str().as_bytes())? else { return Ok(false) };
-        let local = self.local(&row, self.shown(&row)?.as_ref());
-        Ok(local.is_some_and(|measure| {
-            measure.action == Action::TakeDown && !self.speaks_for(std::slice::from_ref(group), &measure)
-        }))
-    }
-
     /// Recomputes all measures. Returns the targets whose measure changed.
     pub fn refresh(&self) -> Result<Vec<Target>, StoreError> {
         let threshold = self.threshold()?;

@@ -1,14 +1,6 @@
 //! Decides what another node gets of a video. Every request for its data or details passes [`may_get`].
 
-use horahora_protocol::{
-    Cid, NodeId, VideoId,
-    curation::{Curation, Statement},
-    entry::{Body, kind_of},
-    group::GroupId,
-    message::EntryBlocks,
-    moderation::Action,
-};
-use horahora_storage::db::StoreError;
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, moderation::Action};
 
 use crate::{
     catalogue::Catalogue,
@@ -87,37 +79,6 @@ fn is_offered(catalogue: &Catalogue, video: &VideoId, capture: &Cid, node: &Node
             allows(measure.map(|measure| measure.action), is_shown, is_trusted)
         })
     })
-}
-
-/// Removes the bodies that have the title of a video that was taken down. A reader never requests a body again, so hiding,
-/// which is often temporary, removes none. Neither does the takedown of a governing admin, so that it can be lifted.
-pub(crate) fn hide_taken_down(
-    catalogue: &Catalogue,
-    group: &GroupId,
-    entries: &mut [EntryBlocks],
-) -> Result<(), StoreError> {
-    if catalogue.measures().is_empty() {
-        return Ok(());
-    }
-    for blocks in entries {
-        let Some((kind, body)) = kind_of(&blocks.entry).zip(blocks.body.as_ref()) else { continue };
-        let videos = match Body::decode(&kind, body) {
-            Ok(Body::Capture(capture)) => vec![capture.video],
-            Ok(Body::Listing(listing)) => listing.items.into_iter().map(|item| item.video).collect(),
-            Ok(Body::Curation(Curation {
-                statement:
-                    Statement::Title { video, title: Some(_) } | Statement::Wanted { video, details: Some(_) },
-                ..
-            })) => vec![video],
-            _ => continue,
-        };
-        for video in videos {
-            if catalogue.measures().is_taken_down_locally(&video, group)? {
-                blocks.body = None;
-            }
-        }
-    }
-    Ok(())
 }
 
 /// Trusted nodes keep the copies of hidden videos, and moderate for themselves.

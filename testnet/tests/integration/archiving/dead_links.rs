@@ -198,7 +198,7 @@ async fn request_in_a_public_group_does_not_take_the_video_of_a_private_one() {
 }
 
 #[tokio::test]
-async fn strangers_get_neither_hidden_videos_nor_titles_of_those_taken_down() {
+async fn strangers_get_all_entries_but_no_hidden_or_taken_down_video() {
     let fixture = fixture().await.unwrap();
     let (holder, dir) = (Node::at(&fixture).await.unwrap(), tempfile::tempdir().unwrap());
     write_audio_folder(dir.path(), &[("sm9", "Hidden", &[]), ("sm2", "Forbidden", &[])]).await;
@@ -211,7 +211,9 @@ async fn strangers_get_neither_hidden_videos_nor_titles_of_those_taken_down() {
     let follower = node_with_options(&fixture, &["--peer", &holder.address().await.unwrap()]).await;
     follower.lists(&last).await.unwrap();
 
-    assert!(!follower.get_as_admin("/api/v1/videos").await.unwrap().to_string().contains("Forbidden"));
+    // No node requests a body again, so a gap would outlast the takedown.
+    assert!(follower.get_as_admin("/api/v1/videos").await.unwrap().to_string().contains("Forbidden"));
+    assert_eq!(follower.cli_json(&["why", "--ask", "niconico:sm2"]).await.unwrap(), json!([]));
     assert_ne!(follower.cli_json(&["why", "--ask", "fixtube:fxt1"]).await.unwrap(), json!([]));
     assert_eq!(follower.cli_json(&["why", "--ask", "niconico:sm9"]).await.unwrap(), json!([]));
     assert!(follower.play_through(&holder.get_as_admin(VIDEO).await.unwrap()).await.is_err());
