@@ -48,6 +48,8 @@ pub struct PersonRow {
     pub banned: Option<String>,
     /// Whether adult videos are hidden from the account. None if that cannot be chosen.
     pub hides_adult: Option<bool>,
+    /// Whether the user sees only what visitors see, until an admin sets a role.
+    pub is_uninvited: bool,
     /// Whether it is the viewer's own account.
     pub me: bool,
 }

@@ -101,6 +101,10 @@ pub struct UserRow {
     /// Whether adult videos are hidden from the account. It has an effect only for viewers.
     #[serde(default)]
     pub hides_adult: bool,
+    /// Whether the user signed up without an invitation, and no admin has set a role since. The user then sees only what
+    /// visitors see.
+    #[serde(default)]
+    pub is_uninvited: bool,
 }
 
 impl std::fmt::Debug for UserRow {
@@ -262,10 +266,11 @@ impl Accounts {
         secret: [u8; 32],
     ) -> Result<UserRow, AccountError> {
         let name = check_name(name)?;
+        let is_uninvited = matches!(source, AccountSource::SignUp(code) if code.trim().is_empty());
         if let AccountSource::SignUp(code) = source {
             // Hashing a password is slow, so check first whether the user may sign up.
             self.invitations.redeem(code, self.access_policy()?.sign_up, &mut Batch::default())?;
-            if code.trim().is_empty() && !self.tries.allow("new", MAX_SIGN_UPS_PER_HOUR, HOUR_MS) {
+            if is_uninvited && !self.tries.allow("new", MAX_SIGN_UPS_PER_HOUR, HOUR_MS) {
                 return Err(AccountError::SignUpRefused("Too many new accounts. Try again in an hour."));
             }
         }
@@ -297,6 +302,7 @@ impl Accounts {
                 since: clock::now(),
                 banned: None,
                 hides_adult: false,
+                is_uninvited,
             };
             batch.put(&USERS, id.public_key(), &user);
             batch.put(&NAMES, folded.as_bytes(), &id);
@@ -370,7 +376,7 @@ impl Accounts {
         Ok(self.store.durable().await?)
     }
 
-    /// Changes the role of a user.
+    /// Sets the role of a user. That also admits an uninvited user to the household.
     ///
     /// # Errors
     /// If no admin would be left.
@@ -379,7 +385,7 @@ impl Accounts {
             if last && rank < Rank::Admin {
                 return Err(AccountError::LastAdmin);
             }
-            user.rank = rank;
+            (user.rank, user.is_uninvited) = (rank, false);
             Ok(())
         })
     }
@@ -462,10 +468,10 @@ impl Accounts {
     ) -> Result<(), AccountError> {
         let _changing = self.store.changing();
         let mut user = self.get(id)?.ok_or(AccountError::Unknown)?;
-        let old_rights = (user.rank, user.hides_adult);
+        let old_rights = (user.rank, user.hides_adult, user.is_uninvited);
         change(&mut user, self.is_last_admin(id)?)?;
         let mut batch = Batch::default();
-        if (user.rank, user.hides_adult) != old_rights {
+        if (user.rank, user.hides_adult, user.is_uninvited) != old_rights {
             batch.put(&ROLE_CHANGES, id.public_key(), &clock::now());
         }
         batch.put(&USERS, id.public_key(), &user);

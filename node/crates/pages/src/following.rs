@@ -159,7 +159,7 @@ fn button(
     let Some(search) = query.clone().whole().followable() else { return Ok(None) };
     let subscriber = services.following.subscriber(&services.auth.who(headers));
     let (on, archive) = match (query.creator().filter(|_| at != "search"), &subscriber.user) {
-        (Some(_), _) if !subscriber.viewer.is(Rank::Viewer) => return Ok(None),
+        (Some(_), _) if !subscriber.viewer.has_login() => return Ok(None),
         (Some((site, id)), _) => {
             let subscription = services.subscriptions.of_creator(subscriber, site, id)?;
             let mut form = archive_new(services, subscriber, &subscription, (site, id))?;

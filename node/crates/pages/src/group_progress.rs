@@ -66,7 +66,7 @@ pub(crate) async fn page(
 
 /// The same page for a follow link. Its route needs no login, so the content is only for those who may watch.
 pub(super) async fn for_link(services: &PublicProgress, visit: &Visit, link: &FollowLink) -> PageResult {
-    let may_watch = visit.viewer.role.is_some() || services.accounts.access_policy()?.visitors;
+    let may_watch = visit.viewer.has_login() || services.accounts.access_policy()?.visitors;
     let archive = if may_watch { services.public_archives.of_group(&link.group())? } else { None };
     let code = link.to_string();
     let Some(archive) = archive else {

@@ -86,7 +86,7 @@ pub(crate) async fn home(
     Visit { headers, viewer, .. }: Visit,
     Query(view): Query<PageOptions>,
 ) -> PageResult {
-    if viewer.role.is_none()
+    if !viewer.has_login()
         && view.fragment.is_none()
         && let Some(html) = group_progress::home(&public_progress, &headers).await?
     {

@@ -269,6 +269,7 @@ fn accounts(services: &PeopleOverview, headers: &HeaderMap) -> Result<AccountsVi
             rank: user.rank.name().to_owned(),
             since: date(user.since.0),
             me: Some(user.id) == me,
+            is_uninvited: user.is_uninvited,
             hides_adult: (!services.config.settings.now().shows_adult && user.rank == Rank::Viewer)
                 .then_some(user.hides_adult),
             name: user.name,

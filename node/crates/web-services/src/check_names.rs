@@ -45,7 +45,6 @@ const NAMES: &[(&str, &str)] = &[
     ("health-restore", "Restore"),
     ("health-restored-videos", "Restored videos"),
     ("health-search", "Search"),
-    ("health-sign-up", "Open sign-up"),
     ("health-stalled", "Stalled work"),
     ("health-stored", "Copies for friends"),
     ("health-tools", "Tools"),

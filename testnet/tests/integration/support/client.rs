@@ -25,6 +25,11 @@ impl<'a> Browser<'a> {
     pub(crate) async fn invited(node: &'a Node, name: &str, role: &str) -> Self {
         let made = node.post("/api/v1/invitations", &json!({ "rank": role })).await.unwrap();
         let code = made.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned();
+        Self::signed_up(node, name, &code).await
+    }
+
+    /// Creates an account. The code can be empty if sign-up is open.
+    pub(crate) async fn signed_up(node: &'a Node, name: &str, code: &str) -> Self {
         let body = json!({ "name": name, "password": PASSWORD, "code": code });
         let response = Self { node, cookie: String::new() }.send(Method::POST, "/api/v1/people", &body).await;
         assert_eq!(response.status(), StatusCode::CREATED);

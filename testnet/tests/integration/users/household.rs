@@ -51,15 +51,18 @@ async fn viewers_see_a_new_group_unless_the_group_or_the_node_refuses() {
     assert_eq!(child.get(&file).await.status(), StatusCode::OK);
     assert_eq!(Browser::visitor(&friend).get(&file).await.status(), StatusCode::NOT_FOUND);
     assert!(!read(&child, "/api/v1/groups").await.to_string().contains("Keepers"), "viewers see no members");
-    for (sign_up, is_warned) in [("open", true), ("invited", false)] {
-        let policy = json!({ "sign_up": sign_up });
-        friend.post("/api/v1/house", &policy).await.unwrap().error_for_status().unwrap();
-        let is_right = async || {
-            let findings = friend.get_as_admin("/api/v1/health").await?["findings"].to_string();
-            Ok(findings.contains("Open sign-up") == is_warned)
-        };
-        friend.until("only an open sign-up has a warning", is_right).await.unwrap();
-    }
+
+    friend.post("/api/v1/house", &json!({ "sign_up": "open" })).await.unwrap().error_for_status().unwrap();
+    let form = Browser::visitor(&friend).get("/sign-up?code=abc").await.text().await.unwrap();
+    assert!(form.contains(r#"value="abc""#), "an open sign-up keeps the code of an invitation");
+    let stranger = Browser::signed_up(&friend, "stranger", "").await;
+    wait_until_user_sees(&friend, &stranger, 0).await;
+    assert_eq!(stranger.get(&file).await.status(), StatusCode::NOT_FOUND);
+    let users = friend.get_as_admin("/api/v1/people").await.unwrap();
+    let user = users["items"].as_array().unwrap().iter().find(|user| user["name"] == "stranger").unwrap();
+    let path = format!("/api/v1/people/{}", user["id"].as_str().unwrap());
+    friend.post(&path, &json!({ "rank": "viewer" })).await.unwrap().error_for_status().unwrap();
+    wait_until_user_sees(&friend, &stranger, 1).await;
 
     let again = founder.cli(&["import", dir.path().to_str().unwrap(), "--only-me"]).await.unwrap();
     assert!(String::from_utf8_lossy(&again.stdout).contains("still shared: Tea"), "{again:?}");

@@ -73,7 +73,8 @@ fn add_files(
     files: Vec<File>,
     unpacker: &Unpacker,
 ) -> Result<String, ApiError> {
-    let viewer = Viewer::new(services.accounts.get(&user)?.and_then(|user| user.allowed()), Some(user));
+    let viewer =
+        services.accounts.get(&user)?.map_or(Viewer::VISITOR, |row| Viewer::of_account(row.allowed(), &row));
     let (mut import, mut all) =
         (HistoryImport::new(Accounts::clone(&services.accounts), user)?, HistoryNotes::default());
     for file in files {

@@ -300,7 +300,6 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         "Cookies" => ("step-cookies", "/settings?section=sites#cookies"),
         "Followed sources" => ("todo-show", "/downloads?filter=subscriptions"),
         "Stalled work" => ("todo-show", "/downloads?filter=active"),
-        "Open sign-up" => ("step-review", "/people#access"),
         "Restore" | "Videos kept on this node" | "Personal videos in groups" | "New links" => {
             ("step-review", "/people#public")
         }

@@ -182,7 +182,6 @@ impl Health {
         findings.extend(encrypted_copies::check(&self.encrypted_copies.status()));
         findings.extend(stalled_work(self.planner.stalled()));
         findings.extend(audiences::check(&self.audience, &self.sharing, &self.config).unwrap_or_default());
-        findings.extend(audiences::open_sign_up(&self.auth.accounts, &self.search));
         findings.extend(self.check_key());
         findings.extend(horahora_user_actions::restore::has_lost_remote_access(&self.config).then(|| {
             finding(Warning, "health-remote", tr("health-remote-said"), Some(tr("health-remote-do")))

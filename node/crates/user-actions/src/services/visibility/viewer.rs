@@ -7,7 +7,7 @@ use horahora_protocol::NodeId;
 /// The person who gets a page or a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Viewer {
-    /// None without an account, and for a locked one.
+    /// None without an account, and for a locked or uninvited one.
     pub role: Option<Rank>,
     /// None for visitors, and for the node's admin without an account.
     pub user: Option<NodeId>,
@@ -40,15 +40,25 @@ impl Viewer {
         Self { role, user: role.and(user), is_in_app: false, hides_adult: false }
     }
 
-    /// The user of an account, with the role of their session or token.
+    /// The user of an account, with the role of their session or token. An uninvited user has a visitor's view, so every check
+    /// that keeps something from visitors also covers strangers who sign up.
     pub fn of_account(role: Option<Rank>, user: &UserRow) -> Self {
-        Self { hides_adult: user.hides_adult, ..Self::new(role, Some(user.id)) }
+        Self {
+            role: role.filter(|_| !user.is_uninvited),
+            hides_adult: user.hides_adult,
+            ..Self::new(role, Some(user.id))
+        }
     }
 
     /// The same person in a Jellyfin app. Apps cannot mark a video as hidden, so they never get one.
     #[must_use]
     pub fn in_app(self) -> Self {
         Self { is_in_app: true, ..self }
+    }
+
+    /// Whether the viewer is logged in, with or without an invitation.
+    pub fn has_login(self) -> bool {
+        self.role.is_some() || self.user.is_some()
     }
 
     /// Whether the viewer has at least this role.

@@ -1,9 +1,6 @@
-//! Asks about the videos and links whose audience no person has chosen, and warns if strangers can join the household.
+//! Asks about the videos and links whose audience no person has chosen.
 
-use horahora_accounts::{Accounts, SignUp};
 use horahora_archive::{audience::Audience, sharing::Sharing};
-use horahora_ledger::groups::Visibility;
-use horahora_search::Search;
 use horahora_storage::db::StoreError;
 use horahora_user_actions::config::Config;
 use horahora_web::{Finding, Severity::Warning, tr};
@@ -31,12 +28,4 @@ pub(super) fn check(
             .then(|| finding(Warning, "health-links", tr("health-links-said"), Some(tr("health-links-do")))),
     ];
     Ok(findings.into_iter().flatten().collect())
-}
-
-/// Sign-up may have been opened long before the first video that is not public, so the form's text is not enough.
-pub(super) fn open_sign_up(accounts: &Accounts, search: &Search) -> Option<Finding> {
-    let is_exposed = accounts.access_policy().ok()?.sign_up == SignUp::Open
-        && search.total(Visibility::Accounts).ok()? > search.total(Visibility::Public).ok()?;
-    is_exposed
-        .then(|| finding(Warning, "health-sign-up", tr("health-sign-up-open"), Some(tr("health-sign-up-do"))))
 }
