@@ -28,6 +28,7 @@ use parking_lot::RwLock;
 use crate::{
     group_measures::{AdminMeasure, GroupMeasures, decisive, wider_targets},
     groups::Groups,
+    leftovers,
 };
 
 /// Stores a measure of another node, unless a later one is known.
@@ -250,20 +251,28 @@ impl EffectiveMeasures {
     }
 
     /// Measure in effect for a video: the stronger of the local one, and the one of the admins of all groups that have the shown
-    /// capture.
+    /// capture. A leftover has the strongest one of the groups that it has left.
     pub fn of_video(&self, video: &VideoRow) -> Result<Option<EffectiveMeasure>, StoreError> {
         if self.is_empty() {
             return Ok(None);
         }
         let capture = self.shown(video)?;
         let local = self.local(video, capture.as_ref());
-        let groups = capture.as_ref().map_or(&video.groups, |row| &row.groups);
+        let (groups, former) = match video.capture.as_ref().zip(capture.as_ref()) {
+            Some(shown) => (
+                leftovers::deciding_groups(&self.store, &self.groups, shown)?,
+                leftovers::former_groups(&self.store, &Batch::default(), &self.groups, shown)?,
+            ),
+            None => (video.groups.clone(), Vec::new()),
+        };
         let maker = capture.as_ref().map(|row| row.by.unwrap_or(self.me));
         let action = |measure: &Option<EffectiveMeasure>| measure.as_ref().map(|measure| measure.action);
         let of_admins =
             groups.iter().map(|group| self.binding(group, video, maker)).min_by_key(action).flatten();
+        let of_former = former.iter().filter_map(|(group, _)| self.binding(group, video, maker));
+        let of_admins = of_admins.or(of_former.max_by_key(|measure| measure.action));
         let is_overruled = action(&of_admins) < action(&local)
-            && local.as_ref().is_some_and(|measure| self.speaks_for(groups, measure));
+            && local.as_ref().is_some_and(|measure| self.speaks_for(&groups, measure));
         Ok(if is_overruled || action(&of_admins) > action(&local) { of_admins } else { local })
     }
 

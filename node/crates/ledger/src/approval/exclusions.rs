@@ -16,7 +16,7 @@ use horahora_storage::{
 use super::Approvals;
 use crate::{
     audiences::{self, Action},
-    group_mirrors,
+    group_mirrors, leftovers,
 };
 
 impl Approvals {
@@ -71,14 +71,35 @@ impl Approvals {
         if let Some(hold) = group_mirrors::hold(&self.store, batch, video, self.groups.me())? {
             return Ok(Some(hold));
         }
-        let Some(capture) = video.capture.filter(|_| !video.exclusions.is_empty()) else { return Ok(None) };
+        let Some(capture) = video.capture.filter(|_| self.may_exclude()) else { return Ok(None) };
         let Some(row) = self.store.get_after(batch, &CAPTURES, &capture.to_bytes())? else { return Ok(None) };
-        if row.by.is_none() && video.stays_at_home() {
+        if let Some(hold) = self.leftover_hold(batch, video, (&capture, &row))? {
+            return Ok(Some(hold));
+        }
+        if video.exclusions.is_empty() || (row.by.is_none() && video.stays_at_home()) {
             return Ok(None);
         }
-        let closed: Option<Vec<_>> = row.groups.iter().map(|group| video.exclusion(group)).collect();
+        let groups = leftovers::deciding_groups(&self.store, &self.groups, (&capture, &row))?;
+        let closed: Option<Vec<_>> = groups.iter().map(|group| video.exclusion(group)).collect();
         // A group that may still approve the video comes first.
         Ok(closed.into_iter().flatten().min_by_key(|one| one.rejected_since).map(|one| one.hold.clone()))
+    }
+
+    /// The reason why only moderators see a leftover: a group that it has left would not show it. One such group is enough,
+    /// because it may have been the last one.
+    pub(crate) fn leftover_hold(
+        &self,
+        batch: &Batch,
+        video: &VideoRow,
+        capture: (&Cid, &CaptureRow),
+    ) -> Result<Option<ApprovalHold>, StoreError> {
+        for (group, entered) in leftovers::former_groups(&self.store, batch, &self.groups, capture)? {
+            let belonging = self.belonging_since(batch, Step::Show, &group, video, Some(entered))?;
+            if let Some(hold) = self.hold_of(&belonging, Step::Show, &group) {
+                return Ok(Some(hold));
+            }
+        }
+        Ok(None)
     }
 
     /// The reason why only moderators see a capture that is still being made for these groups.
