@@ -117,7 +117,7 @@ pub const TICKET_BYTES: usize = 4 << 10;
 pub const ADDRESSES: usize = 12;
 /// Maximum length of one address: a DNS name of 253 bytes, or an address through a relay with two node ids.
 pub const ADDRESS_BYTES: usize = 400;
-/// Maximum number of a node's incarnations in one entry. A new one begins when a computer starts, reaches no other node,
+/// Maximum number of a node's incarnations in one entry. A new one begins when a computer starts, reaches too few nodes,
 /// and then writes an entry. A computer that is switched on first each day can do so daily.
 pub const LIVES: usize = 1_000;
 /// Maximum number of [`Presence`](crate::message::Presence) records in one exchange of heads. The next exchange has

@@ -95,7 +95,7 @@ pub struct Feeds {
     moved: watch::Sender<()>,
     applied: broadcast::Sender<AppliedEntry>,
     moderated: broadcast::Sender<AppliedEntry>,
-    /// Own feeds of which other nodes may have later entries, because none was asked since the start.
+    /// Own feeds of which other nodes may have later entries, because too few have confirmed them since the start.
     doubts: watch::Sender<BTreeMap<GroupId, Doubt>>,
     run_record: Arc<parking_lot::Mutex<Option<RunRecord>>>,
     /// Locked while entries of other nodes are stored.
@@ -153,12 +153,11 @@ impl Feeds {
         let joined: Vec<(Vec<u8>, OwnFeed)> = store.scan(&OWN_FEEDS, b"", None, usize::MAX)?;
         let own: BTreeMap<_, _> =
             joined.into_iter().map(|(_, own)| own).chain([home]).map(|own| (own.group, own)).collect();
-        let met = !store.scan(&PEERS, b"", None, 1)?.is_empty();
-        let is_shared = |own: &&OwnFeed| met && own.group != groups.local();
+        let last_seen = store.readable(&PEERS)?.iter().map(|(_, row)| row.seen).max();
         let doubts = own
             .values()
-            .filter(is_shared)
-            .map(|own| (own.group, confirmation::doubt_at_start(own)))
+            .filter(|own| own.group != groups.local())
+            .filter_map(|own| Some((own.group, confirmation::doubt_at_start(own, last_seen?))))
             .collect();
         let feeds = Self {
             key,

@@ -70,16 +70,17 @@ pub async fn respond(
     Ok(Some(request.respond(&feeds.heads_in(&request.group).await?)))
 }
 
-/// Lets waiting writes continue as soon as another node has listed its heads, or `None` for the same digest. Fetching a night's
-/// entries first would take longer than they wait, and each start would begin a feed.
+/// Checks the own feed as soon as another node has listed its heads, or `None` for the same digest. Fetching a night's
+/// entries first would take longer than writes wait, and each start would begin a feed.
 #[boxed]
 pub async fn check_own_feed(
     feeds: &Feeds,
     group: &GroupId,
+    peer: NodeId,
     listed: Option<&[FeedHead]>,
 ) -> Result<(), FeedsError> {
     let Some(listed) = listed else {
-        confirmation::confirm(feeds, group);
+        confirmation::confirm(feeds, group, peer);
         return Ok(());
     };
     // A restored node first needs its later incarnations, so that its next entries can follow them.
@@ -87,7 +88,7 @@ pub async fn check_own_feed(
     if listed.iter().any(|(writer, incarnation, _)| *writer == feeds.me() && Some(*incarnation) > current) {
         return Ok(());
     }
-    confirmation::compare(feeds, group, listed).await
+    confirmation::compare(feeds, group, peer, listed).await
 }
 
 /// Fetches the listed feeds of a node, and then all others in which it has further entries. Returns whether this node now has all
@@ -145,7 +146,7 @@ async fn pull_all(
             break;
         }
     }
-    confirmation::compare(feeds, group, listed).await?;
+    confirmation::compare(feeds, group, peer.id(), listed).await?;
     for listed in listed {
         if listed.0 == feeds.me() && feeds.wants(&feed_id(group, listed), listed.2.seq).await {
             return Ok(false);

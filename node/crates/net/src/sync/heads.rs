@@ -231,7 +231,7 @@ async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: &[(GroupId, GroupHead
         for proof in &heads.forks {
             sync.receive_fork(group, proof).await;
         }
-        if let Err(error) = exchange::check_own_feed(&deps.feeds, group, heads.feeds.as_deref()).await {
+        if let Err(error) = exchange::check_own_feed(&deps.feeds, group, node, heads.feeds.as_deref()).await {
             tracing::error!("could not check the head of this node's own feed: {error}");
         }
     }
