@@ -118,6 +118,11 @@ impl RelayState {
         relays.map(|address| address.with(Protocol::P2pCircuit).with(Protocol::P2p(node))).collect()
     }
 
+    /// Allows a request at once. A relay at home refuses this node until both are members of one group.
+    pub(super) fn end_delay(&mut self, relay: &PeerId) {
+        self.later.remove(relay);
+    }
+
     /// Delays the next request to a relay without a free slot.
     fn delay_request(&mut self, relay: PeerId, now: Timestamp) {
         let (until, times) = self.later.entry(relay).or_default();

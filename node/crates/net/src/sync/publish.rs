@@ -81,7 +81,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
     let (mut gather, mut tick) = (interval(GATHER), interval(traffic::TICK));
     let mut moved = deps.feeds.moved();
     let (mut announced, mut has_moved) = (BTreeMap::new(), true);
-    let mut groups = BTreeSet::new();
+    let (mut groups, mut fellows) = (BTreeSet::new(), Vec::new());
     let mut compare_groups = None::<Timestamp>;
     let mut copies_changed = deps.catalogue.copies().own_changed();
     let mut announce_copies = None::<Timestamp>;
@@ -115,8 +115,13 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
                 has_moved = true;
                 // The Groups page shows members and feed heads.
                 deps.events.emit(Event::Nodes);
+                // A new member requests a relay slot at once, and waits ever longer after each refusal.
+                let members = deps.groups.fellows();
+                if members != fellows {
+                    fellows.clone_from(&members);
+                    deps.net.want(members).await;
+                }
                 if subscribe(sync, &mut groups).await {
-                    deps.net.want(deps.groups.fellows()).await;
                     compare_groups.get_or_insert_with(|| clock::steady().plus_ms(NEW_GROUPS_MS));
                 }
             }
