@@ -1,18 +1,17 @@
-//! The database and the blobs can be of different ages. The node uses the newer data, counts only the videos that it has, and never
-//! publishes a withdrawn video.
+//! The database and the blobs can be of different ages. The node uses the newer data, and never publishes a withdrawn video.
 
 use std::{fs, path::Path};
 
 use horahora_testnet::{
     cluster::{Node, fixture},
-    s3::{self, S3},
+    s3::S3,
 };
 
 use crate::support::{
     client::Browser,
-    home_nodes::{Clip, health, join, start, until_public},
+    home_nodes::{Clip, health, start, until_public},
     html::ReadHtml,
-    storage::{storage_state, until_copied},
+    storage::storage_state,
 };
 
 /// Restores the node from `dir/backup`. Its blobs move to `dir/blobs`.
@@ -70,46 +69,6 @@ async fn a_disk_that_is_put_back_brings_newer_videos_groups_and_withdrawals() {
     assert!(admin.get("/people").await.html().await.contains(r#"value="resume""#));
     admin.form("/sharing", &[("do", "resume")]).await;
     assert!(health(&node, "Restore").await.is_null());
-}
-
-#[tokio::test]
-async fn the_disk_decides_which_videos_of_other_members_are_stored() {
-    // A bucket would outlive the disk.
-    if s3::is_for_all() {
-        return;
-    }
-    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let mut author = start(&fixture, &dir.path().join("author"), &[]).await;
-    let mut node = start(&fixture, &dir.path().join("node"), &[]).await;
-    let (blobs, old) = (node.data().join("blobs"), dir.path().join("old"));
-    node.stop().await.unwrap();
-    copy_blobs(&node, &old).await;
-    node.restart().await.unwrap();
-    author.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
-    join(&node, &author).await;
-    node.cli_json(&["backup", dir.path().join("backup").to_str().unwrap()]).await.unwrap();
-    let clip = Clip::import(&author, &fixture, "Picnic", &["--group", "Family"]).await;
-    until_copied(&author, &node, &clip.path).await;
-    let (feeds, manifest) = (blobs.join(format!("feeds-{}", node.id().await.unwrap())), clip.cid.to_bytes());
-    let is_recorded = async || Ok(fs::read(&feeds)?.windows(manifest.len()).any(|bytes| bytes == manifest));
-    node.until("the blob folder has the author's last entry", is_recorded).await.unwrap();
-    author.stop().await.unwrap();
-
-    // The blobs are newer than the database.
-    restore(&mut node, dir.path()).await;
-    fs::rename(dir.path().join("blobs"), &blobs).unwrap();
-    node.restart().await.unwrap();
-    assert_eq!(storage_state(&node, &clip.path).await, "whole");
-
-    // The blobs are older than the database.
-    node.stop().await.unwrap();
-    fs::remove_dir_all(&blobs).unwrap();
-    fs::rename(&old, &blobs).unwrap();
-    node.restart().await.unwrap();
-    let is_missing = async || Ok(node.get_as_admin(&clip.path).await?["held"] != "whole");
-    node.until("the missing copy does not count", is_missing).await.unwrap();
-    author.restart().await.unwrap();
-    clip.until(&node, "held", "whole").await;
 }
 
 #[tokio::test]

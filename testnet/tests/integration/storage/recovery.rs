@@ -16,6 +16,7 @@ use crate::support::{
     home_nodes::{health, join, until_public},
 };
 
+mod ages;
 mod allowed;
 mod groups;
 mod sources;
@@ -85,6 +86,28 @@ async fn stock(owner: &Node) -> anyhow::Result<BTreeSet<String>> {
         ));
     }
     Ok(stock)
+}
+
+/// A rebuilt node does not know who has its encrypted copies, and would give them to the friend that responds first. While it is
+/// paused, it reads each friend's list and offers nothing.
+async fn start_friends(owner: &Node, friends: &mut [Node; 2], source: Source) {
+    let is_rebuilt = source == Source::Blobs;
+    if is_rebuilt {
+        owner.cli_json(&["pause"]).await.unwrap();
+    }
+    for friend in &mut *friends {
+        friend.restart().await.unwrap();
+    }
+    if is_rebuilt {
+        let have_responded = async || {
+            let keepers = owner.get_as_admin(COPIES).await?["at_friends"].take();
+            let count = keepers.as_array().into_iter().flatten().filter(|one| one["state"] == "ok").count();
+            anyhow::ensure!(count == friends.len(), "{keepers}");
+            Ok(true)
+        };
+        owner.until("both friends have responded", have_responded).await.unwrap();
+        owner.cli_json(&["resume"]).await.unwrap();
+    }
 }
 
 async fn until_restored(owner: &Node, source: Source, stock_before: &BTreeSet<String>) {
@@ -173,16 +196,7 @@ async fn compare_before_and_after(source: Source, groups: Groups) {
     }
     if source != Source::Friend {
         survivor.check_alone(&owner).await;
-        // A rebuilt node does not know who has its encrypted copies, and would give one to the friend that returns first.
-        if source == Source::Blobs {
-            owner.stop().await.unwrap();
-        }
-        for friend in &mut friends {
-            friend.restart().await.unwrap();
-        }
-        if source == Source::Blobs {
-            owner.restart().await.unwrap();
-        }
+        start_friends(&owner, &mut friends, source).await;
     }
     if let Some(relative) = &mut relative {
         relative.restart().await.unwrap();

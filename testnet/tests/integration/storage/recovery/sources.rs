@@ -135,6 +135,6 @@ impl Survivor {
 }
 
 /// Files keep their times, as in a disk image.
-async fn copy_all(from: &Path, to: &Path) {
+pub(super) async fn copy_all(from: &Path, to: &Path) {
     assert!(Command::new("cp").arg("-aT").args([from, to]).status().await.unwrap().success());
 }
