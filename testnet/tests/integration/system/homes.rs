@@ -416,17 +416,22 @@ async fn friend_behind_two_nats_catches_up_after_each_night() {
     let attic = internet.add_home(Kind::Upnp).await.unwrap();
     let desktop = internet.add_home(Kind::Desktop).await.unwrap();
     let owner = node_with_own_clock(&attic, "attic", json!({})).await;
-    let friend = node_with_own_clock(&desktop, "friend", variables).await;
+    let mut friend = node_with_own_clock(&desktop, "friend", variables).await;
     let ticket = first_ticket(&owner).await;
     until_mapped(LIMIT, &attic, &owner).await;
     join(&owner, &friend, &ticket).await;
     // A node that publishes nothing gives its name only inside the group.
     let is_named = |nodes: &Value| (friend.connection_in(nodes)?["name"] == "desktop").then_some(());
     owner.until(LIMIT, "nodes", is_named).await.unwrap();
+    friend.until(LIMIT, "node", |node| has_relay(node).then_some(())).await.unwrap();
     let into_group = ["--once", "--group", GROUP];
     import_video(&owner, "sm1", &into_group).await;
     until_safe(&owner, &friend, "sm1").await;
-    // A new node could not reach this friend with the phrase alone.
+    // The owner probes the friend's addresses at each connection, and by now knows the one through its own relay.
+    friend.restart().await.unwrap();
+    friend.until(LIMIT, "node", |node| has_relay(node).then_some(())).await.unwrap();
+    until_safe(&owner, &friend, "sm1").await;
+    // That relay is lost with the owner, so a new node could not reach this friend with the phrase alone.
     owner
         .until(LIMIT, "safety", |safety: &Value| (safety["needs_backup_file"] == true).then_some(()))
         .await
