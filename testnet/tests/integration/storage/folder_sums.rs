@@ -32,6 +32,8 @@ const ROUND: [Step; 8] = [
 const SKIPPED: [&str; 5] = ["tape.xyz", "stream.mp4.part", "films.zip", "disc.nrg", "disc.iso"];
 /// A file of unknown type counts from 1 MiB on.
 const LARGE_BYTES: usize = 1 << 20;
+/// A scan imports this many changed files only after a confirmation.
+const REUSED_NAMES: usize = 11;
 
 #[derive(Debug, Clone, Copy)]
 enum Step {
@@ -112,6 +114,25 @@ async fn not_stored(node: &Node) -> u64 {
     safety["total"].as_u64().unwrap() - videos(node).await.len() as u64
 }
 
+/// A camera fills its card, and uses the same names again after formatting it. Returns the new number of films.
+async fn fill_card_twice(node: &Node, card: &Path, mut films: usize) -> usize {
+    for is_formatted in [false, true] {
+        for number in 0..REUSED_NAMES {
+            record(&card.join(format!("camera/{number:05}.MTS")), films).await;
+            films += 1;
+        }
+        assert_eq!(act(node, "scan", card).await["changed"] != 0, is_formatted);
+        until_counted(node, films).await;
+    }
+    films
+}
+
+/// Waits until each film is a video or counts as not stored.
+async fn until_counted(node: &Node, films: usize) {
+    let adds_up = async || Ok(node.get_as_admin("/api/v1/safety").await?["total"] == films);
+    node.until(&format!("{films} films are counted"), adds_up).await.unwrap();
+}
+
 async fn change_folder(seed: u64, rounds: usize) {
     let mut chance = Rng::with_seed(seed);
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
@@ -164,8 +185,17 @@ async fn change_folder(seed: u64, rounds: usize) {
     for title in &titles {
         until_found(&node, title).await;
     }
-    // The import has copied the films, so they outlast the card.
+    act(&node, "leave-out", &card).await;
+    // These imports cost as much as all other steps, so only some seeds have them.
+    if seed % 3 == 1 {
+        films = fill_card_twice(&node, &card, films).await;
+    }
     fs::remove_dir_all(&card).unwrap();
+    node.cli_json(&["folders", "scan"]).await.unwrap();
+    let is_missing = async || Ok(node.get_as_admin("/api/v1/folders").await?["items"][0]["missing"] == true);
+    node.until("the card is missing", is_missing).await.unwrap();
+    until_counted(&node, films).await;
+    // The import has copied the films, so they outlast the card.
     let admin = client::Browser::admin(&node).await;
     for video in videos(&node).await {
         let response = admin.get(&format!("/media/{}/original/0", video["manifest"].as_str().unwrap())).await;
