@@ -542,7 +542,7 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
         }
         GroupCommand::AddVideos(_) => print_added(&parse(response)?),
         GroupCommand::Leave { .. } => print(
-            "You left the group. Its videos on this node stay. `horahora group forget` removes the group from the list.",
+            "You left the group. Its videos on this node stay. To free their space, choose “Show the videos” on the group's page, and select and delete them. After that, `horahora group forget` removes the group from the list.",
         ),
         GroupCommand::Forget { .. } => print("Group removed from the list."),
         GroupCommand::Policy(PolicyOptions { dry_run: true, .. }) => {
