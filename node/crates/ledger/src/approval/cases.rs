@@ -30,12 +30,25 @@ impl Approvals {
         group: &GroupId,
         video: &VideoRow,
     ) -> Result<Belonging, StoreError> {
+        self.belonging_since(batch, step, group, video, None)
+    }
+
+    /// The same with the time at which a capture entered that has left the group since.
+    pub(super) fn belonging_since(
+        &self,
+        batch: &Batch,
+        step: Step,
+        group: &GroupId,
+        video: &VideoRow,
+        entered: Option<Timestamp>,
+    ) -> Result<Belonging, StoreError> {
         let is_judged = self.judged.read().has_group(group);
         let view =
             self.groups.get(group).filter(|view| is_judged || view.group.rules.at(step) != Approve::Never);
         let Some(view) = view else { return Ok(Belonging::Belongs { since: Timestamp::default() }) };
         let history = self.history(&view)?;
         let mut case = self.case(batch, &view, video)?;
+        case.entered = case.entered.into_iter().chain(entered).min();
         if step == Step::Fetch && case.entered.is_none() && history.current().approve == Approve::NewCreators
         {
             case.creator_fetched = self.creator_known(batch, Step::Fetch, (&view, &history), video, None)?;

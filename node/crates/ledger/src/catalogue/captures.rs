@@ -206,7 +206,8 @@ impl Captures {
             let Some(manifest) = row.revisions.last().copied() else { continue };
             let told = self.store.get_after(batch, &SUMMARIES, &summary_key(&capture, &manifest))?;
             let open = self.measures.open_groups(video, &row, Action::Hide);
-            let is_hidden = open.is_empty() && !row.groups.is_empty();
+            let is_hidden = (open.is_empty() && !row.groups.is_empty())
+                || self.approvals.leftover_hold(batch, video, (&capture, &row))?.is_some();
             let groups = if is_hidden { &row.groups } else { &open };
             let public = groups.is_empty() || groups.iter().any(|group| self.groups.is_public(group));
             let by = row.by.unwrap_or(self.me);

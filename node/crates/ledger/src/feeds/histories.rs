@@ -32,6 +32,7 @@ use self::{
 use crate::{feeds::verified_entry, withdrawals::Withdrawn};
 
 mod archive;
+mod audience;
 mod curation;
 mod decisions;
 mod steps;

@@ -290,10 +290,6 @@ impl Feeds {
         }
         withdrawals::hide_bodies(&self.store, feed, feed.group == self.home, &mut batch)?;
         curation::hide_taken_back(&self.catalogue, &feed.group, &mut batch)?;
-        // Other groups stay complete, because their followers pass entries on and can become members.
-        if feed.group == self.home && feed.node == self.me() && !self.groups.counts(&feed.group, reader) {
-            offers::hide_taken_down(&self.catalogue, &feed.group, &mut batch)?;
-        }
         Ok(batch)
     }
 

@@ -61,7 +61,8 @@ async fn only_an_approval_or_a_lift_shows_a_video_that_is_held_back() {
 fn is_allowed(write: &Write, number: u8, before: Shown, after: Shown) -> bool {
     let stays_hidden = after.is_held_back || !before.is_held_back;
     match *write {
-        Write::Verdict { ruling: Ruling::Approved | Ruling::Open, .. } | Write::Measure { action: Action::Lift, .. } => true,
+        Write::Verdict { ruling: Ruling::Approved | Ruling::Open, .. }
+        | Write::Measure { action: Action::Lift, .. } => true,
         Write::Block { videos, reach, .. } => {
             let must_hide = videos == 1 << number && (number != PUBLISHED || reach == Reach::Everywhere);
             stays_hidden && after.objection >= before.objection && (after.is_held_back || !must_hide)
