@@ -2,7 +2,7 @@
 other IDs than usual.
 """
 import html
-import itertools
+import math
 import re
 import uuid
 from collections.abc import Iterator
@@ -14,10 +14,13 @@ from yt_dlp.utils import ExtractorError, int_or_none, parse_duration, parse_qs  
 from ._bilibili_api import without_challenge
 
 ENDPOINT = 'https://api.bilibili.com/x/web-interface/wbi/search/type'
+BY_DATE = 'pubdate'
 # The sort orders that both the page and the API support. Only "newest first" lets a subscription stop at known videos.
-ORDERS = ('totalrank', 'click', 'pubdate', 'dm', 'stow', 'scores')
+ORDERS = ('totalrank', 'click', BY_DATE, 'dm', 'stow', 'scores')
 # The site has no later page, and its count ends there too.
 LAST_PAGE = 50
+# Start of every range of dates. The site's own pages send 0 for no range.
+FIRST_SECOND = 1
 
 
 class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
@@ -26,33 +29,54 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
     _RETURN_TYPE = 'playlist'
     _VALID_URL = r'https?://search\.bilibili\.com/(?:all|video)/?\?(?:[^#]*&)?keyword=(?P<id>[^&#]+)'
 
-    def _page(self, words: str, order: str, number: int) -> tuple[list[Any], dict[str, Any]]:
+    def _page(self, words: str, selection: dict[str, Any], number: int) -> dict[str, Any]:
         answer = self._download_json(
             ENDPOINT, words, note=f'Downloading page {number}',
-            query=self._sign_wbi(
-                {'keyword': words, 'search_type': 'video', 'order': order, 'page': number}, words))
-        data = without_challenge(answer.get('data')) or {}
+            query=self._sign_wbi({'keyword': words, 'search_type': 'video', **selection, 'page': number}, words))
+        data: dict[str, Any] = without_challenge(answer.get('data')) or {}
         if code := answer.get('code'):
             raise ExtractorError(f'the search returned error {code}: {answer.get("message") or ""}', expected=True)
-        return data.get('result') or [], data
+        return data
 
-    def _entries(self, words: str, order: str, first: list[Any], pages: int) -> Iterator[Any]:
-        for number in itertools.count(1):
-            rows = first if number == 1 else self._page(words, order, number)[0]
-            for row in rows:
-                if not (ident := row.get('bvid')):
-                    continue
-                yield self.url_result(
-                    f'https://www.bilibili.com/video/{ident}', 'BiliBili', ident,
-                    # Keywords in titles are marked with <em>.
-                    html.unescape(re.sub(r'<[^>]*>', '', row.get('title') or '')) or None,
-                    timestamp=int_or_none(row.get('pubdate')), duration=parse_duration(row.get('duration')),
-                    uploader=row.get('author'), uploader_id=str(row['mid']) if row.get('mid') else None,
-                    tags=[tag for tag in (row.get('tag') or '').split(',') if tag])
-            if rows and number == LAST_PAGE >= pages:
-                self.report_warning(f'only the first {LAST_PAGE} pages of results are available in this order')
-            if not rows or number >= pages:
+    def _rows(self, words: str, order: str, first: dict[str, Any]) -> Iterator[Any]:
+        """After the last page, the search continues by date with the older videos. Rows can repeat."""
+        selection: dict[str, Any] = {'order': order}
+        while True:
+            pages = int_or_none(first.get('numPages')) or 1
+            last: list[Any] = []
+            for number in range(1, pages + 1):
+                if not (rows := (first if number == 1 else self._page(words, selection, number)).get('result')):
+                    break
+                yield from rows
+                last = rows
+            # A page of overlap covers videos of the same second, and a row that is out of order.
+            end = max((int_or_none(row.get('pubdate')) or 0 for row in last), default=0) + 1
+            earlier_end = selection.get('pubtime_end_s', math.inf)
+            # Because of that overlap, a continuation is empty only if the site refuses its dates.
+            if pages != LAST_PAGE and (last or earlier_end == math.inf):
                 return
+            if selection['order'] != BY_DATE:
+                selection = {'order': BY_DATE}
+            elif FIRST_SECOND < end < earlier_end:
+                selection = {'order': BY_DATE, 'pubtime_begin_s': FIRST_SECOND, 'pubtime_end_s': end}
+            else:
+                self.report_warning(f'only the first {LAST_PAGE} pages of results are available in this order')
+                return
+            first = self._page(words, selection, 1)
+
+    def _entries(self, rows: Iterator[Any]) -> Iterator[Any]:
+        seen: set[str] = set()
+        for row in rows:
+            if not (ident := row.get('bvid')) or ident in seen:
+                continue
+            seen.add(ident)
+            yield self.url_result(
+                f'https://www.bilibili.com/video/{ident}', 'BiliBili', ident,
+                # Keywords in titles are marked with <em>.
+                html.unescape(re.sub(r'<[^>]*>', '', row.get('title') or '')) or None,
+                timestamp=int_or_none(row.get('pubdate')), duration=parse_duration(row.get('duration')),
+                uploader=row.get('author'), uploader_id=str(row['mid']) if row.get('mid') else None,
+                tags=[tag for tag in (row.get('tag') or '').split(',') if tag])
 
     def _real_extract(self, url: str) -> Any:
         # Without this cookie, the site treats the request as one from a bot.
@@ -61,6 +85,6 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
         query = parse_qs(url)
         words, order = query['keyword'][0], query.get('order', ['totalrank'])[0]
         order = order if order in ORDERS else ORDERS[0]
-        first, data = self._page(words, order, 1)
-        entries = self._entries(words, order, first, int_or_none(data.get('numPages')) or 1)
-        return self.playlist_result(entries, words, words, playlist_count=int_or_none(data.get('numResults')))
+        first = self._page(words, {'order': order}, 1)
+        entries = self._entries(self._rows(words, order, first))
+        return self.playlist_result(entries, words, words, playlist_count=int_or_none(first.get('numResults')))
