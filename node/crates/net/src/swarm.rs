@@ -310,6 +310,9 @@ impl SwarmTask {
                     self.swarm.behaviour_mut().dht(Dht::Friends).store_mut().set_fellows(&peers);
                     // The first attempt after a start comes before the members are known, and got the long delay of others.
                     self.redial.retain(|node, _| self.fellows.contains(node) || !fellows.contains(node));
+                    for node in fellows.difference(&self.fellows) {
+                        self.home.end_delay(&peer_id(node));
+                    }
                     self.fellows = fellows;
                     self.update_relaying();
                     self.dial_missing();

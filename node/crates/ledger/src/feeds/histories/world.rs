@@ -149,7 +149,7 @@ impl World {
             let turn = self.comparisons.fetch_add(1, Ordering::Relaxed);
             exchange::shorten(self.node(from), &self.group, &mut heads, 1, turn);
             let listed = heads.feeds.unwrap();
-            exchange::check_own_feed(self.node(to), &self.group, Some(&listed)).await.unwrap();
+            exchange::check_own_feed(self.node(to), &self.group, peer.id(), Some(&listed)).await.unwrap();
             exchange::catch_up(self.node(to), &self.group, &listed, &peer).await.unwrap();
         }
         self.finish_work(to).await;
