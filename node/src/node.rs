@@ -558,7 +558,8 @@ fn retry_after_new_settings(state: &AppState, tasks: &Tasks) {
         while changes.changed().await.is_ok() {
             let now = changes.borrow_and_update().source.clone();
             if now != before
-                && let Err(error) = jobs.queue().try_again(&[Code::Transient, Code::Budget, Code::Refused])
+                && let Err(error) =
+                    jobs.queue().try_again(&[Code::Transient, Code::Budget, Code::Outage, Code::Refused])
             {
                 tracing::error!("could not read the jobs: {error}");
             }

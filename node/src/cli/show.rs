@@ -80,7 +80,7 @@ pub(super) async fn follow(client: &Client, path: &str, quiet: bool) -> Result<T
             progress(&line);
             last = line;
         }
-        let soon = matches!(request.code, Some(Code::Transient | Code::RateLimited));
+        let soon = matches!(request.code, Some(Code::Transient | Code::Outage | Code::RateLimited));
         // Other waiting times can be days long, so the command ends and shows the reason.
         if !(matches!(state, State::Queued | State::Running) || (*state == State::Waiting && soon)) {
             end_progress(quiet);

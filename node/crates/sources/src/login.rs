@@ -72,9 +72,9 @@ const CREDENTIALS: [&str; 9] = [
 /// Whether a guest has got what it asked for. An unknown failure may be the site's way to refuse a private video, which must
 /// still be archived, so only blocks, pauses and faults of this node are passed on.
 pub(super) fn is_open(read: Result<bool, Failure>) -> Result<bool, Failure> {
-    use Code::{Budget, DiskFull, LocalIo, RateLimited, ToolBroken, Transient};
+    use Code::{Budget, DiskFull, LocalIo, Outage, RateLimited, ToolBroken, Transient};
     read.or_else(|failure| match failure.code {
-        Transient | RateLimited | Budget | LocalIo | DiskFull | ToolBroken => Err(failure),
+        Transient | RateLimited | Budget | Outage | LocalIo | DiskFull | ToolBroken => Err(failure),
         _ => Ok(false),
     })
 }
@@ -155,11 +155,12 @@ mod tests {
             Code::RateLimited,
             Code::Transient,
             Code::Budget,
+            Code::Outage,
             Code::Login,
             Code::Gone,
             Code::ExtractorBroken,
         ];
-        assert_eq!(codes.map(verdict), [None, None, None, Some(false), Some(false), Some(false)]);
+        assert_eq!(codes.map(verdict), [None, None, None, None, Some(false), Some(false), Some(false)]);
     }
 
     #[test]

@@ -293,7 +293,7 @@ impl SiteUsage {
         if self.outage_until > now {
             let pause = length(self.outage_until.ms_since(now));
             let why = format!("{name} is down, or this node is offline. The node will retry in {pause}.");
-            return closed(self.outage_until, Code::Budget, why);
+            return closed(self.outage_until, Code::Outage, why);
         }
         let local = clock::local(now);
         if let Some(hours) = rules.hours
@@ -528,6 +528,7 @@ mod tests {
             usage.note_outage(now);
             usage.note_outage(now);
             let closed = usage.closed("example.org", &Rules::default(), now).unwrap();
+            assert_eq!(closed.why.code, Code::Outage);
             let pause = (FIRST_PAUSE_MS << times).min(MAX_OUTAGE_PAUSE_MS);
             assert!((pause..=pause * 3 / 2).contains(&closed.until.ms_since(now)), "{times}");
             now = closed.until;

@@ -20,6 +20,7 @@ pub(crate) const ENDED_SESSION: &str = "The site has ended the session of this n
 const GONE: &str = "This video is no longer on the original site.";
 const BLOCKED: &str = "The site also refuses a video that worked before, so it blocks this node. The node will retry automatically. A proxy may help.";
 const MEDIA_BLOCKED: &str = "The site denies the media of several videos, so it probably blocks this node. The node will retry automatically. A proxy may help.";
+const OUTAGE: &str = "The site is down, or this node is offline. The node will retry automatically. If the site opens in a browser, check this node's network and proxy.";
 const OWN_REFUSAL: &str =
     "The site refuses this video, although other videos work. The node will retry automatically.";
 
@@ -136,8 +137,7 @@ impl Refusals<'_> {
                     return failure;
                 }
                 self.0.pace.start_outage_pause(&self.0.options(), url);
-                // With this code, a job waits for the end of the pause and uses up no attempt.
-                Failure { code: Code::Budget, ..failure }
+                Failure { went_on: failure.went_on, ..reworded(&failure, Code::Outage, OUTAGE) }
             }
             _ => failure,
         }
@@ -189,7 +189,7 @@ impl Refusals<'_> {
             result = match failure.code {
                 _ if is_block => Probe::Blocked,
                 // Another job may have paused the site meanwhile.
-                Code::Transient | Code::Budget => Probe::Unreachable,
+                Code::Transient | Code::Budget | Code::Outage => Probe::Unreachable,
                 _ => Probe::Unclear,
             };
         }

@@ -59,7 +59,7 @@ pub async fn fetch(
         Err(failure) if failure.reason.contains(REPORTED_MISS) => Err(Failure::new(Code::Gone, MISS)),
         Err(failure) => Err(match failure.code {
             Code::Unwanted | Code::TooLarge | Code::DiskFull | Code::LocalIo | Code::ToolBroken => failure,
-            Code::RateLimited | Code::Budget => paused(ingest, &url),
+            code if code.is_site_pause() => paused(ingest, &url),
             _ => {
                 tracing::info!(%video, "could not download from the web archives: {failure}");
                 Failure::new(Code::Transient, "Could not download from the web archives. Try again later.")

@@ -366,7 +366,7 @@ impl From<RequestError> for ApiError {
                 let text: String = match failure.code {
                     Code::NotYet => tr("site-not-yet").into(),
                     Code::RateLimited => tr("site-limiting").into(),
-                    Code::Transient => tr("site-unreachable").into(),
+                    Code::Transient | Code::Outage => tr("site-unreachable").into(),
                     code => reason_text(Some(code), Some(&failure.reason)).unwrap_or_default(),
                 };
                 Self::new(StatusCode::BAD_GATEWAY, "site-failed", failure.reason).with_text(text)

@@ -91,6 +91,6 @@ async fn download_is_retried_after_a_temporary_site_failure() {
         async |video: &str| node.request(&format!("{}/fixtube/watch/{video}", fixture.site())).await;
     node.settled(&request("fx5").await.unwrap(), &["waiting"]).await.unwrap();
     let path = format!("/api/v1/requests/{}", request("fx6").await.unwrap());
-    let is_paused = async || Ok(node.get_as_admin(&path).await?["code"] == "budget");
+    let is_paused = async || Ok(node.get_as_admin(&path).await?["code"] == "outage");
     node.until("the outage pauses the site", is_paused).await.unwrap();
 }

@@ -67,7 +67,7 @@ pub(super) async fn end_own_job(
             reason.truncate(reason.floor_char_boundary(limits::REASON_BYTES));
             let news = claims.note_failure(job, me, code.clone(), reason.clone());
             // Entries are permanent, so not every retry gets one. A paused site would give one to each video of the queue.
-            if (news && !is_code(Code::Budget)) || outcome != Outcome::Later {
+            if (news && !is_code(Code::Budget) && !is_code(Code::Outage)) || outcome != Outcome::Later {
                 let body =
                     Body::Failure(entry::Failure { v: 1, job: ended.job.clone(), code, reason, outcome });
                 publish_entry(deps, group, body);

@@ -203,9 +203,7 @@ impl Anthologies {
             match self.read(video).await {
                 Ok(Some(anthology)) => self.update(&anthology).await?,
                 // The next listing continues here.
-                Err(failure)
-                    if matches!(failure.code, Code::RateLimited | Code::Budget | Code::Transient) =>
-                {
+                Err(failure) if failure.code.is_site_pause() || failure.code == Code::Transient => {
                     break;
                 }
                 Ok(None) | Err(_) => {}

@@ -407,7 +407,7 @@ impl Queue {
                 State::Waiting
             }
             // The pause applies to the whole site, not only to this job.
-            Reaction::Retry { pause_ms, .. } if matches!(failure.code, Code::RateLimited | Code::Budget) => {
+            Reaction::Retry { pause_ms, .. } if failure.code.is_site_pause() => {
                 let closed = self.deps.ingest.closed(&job.url).map(|closed| closed.until);
                 job.not_before = closed.unwrap_or_else(|| now.plus_ms(pause_ms));
                 // Other videos go first after the pause, or one whose media is always refused would renew it forever.

@@ -15,7 +15,7 @@ use horahora_protocol::{
     manifest::Manifest,
 };
 use horahora_sources::{Kind, Lister, anthology::PartId, sites::BILIBILI};
-use horahora_storage::tables::{Code, DonationTag, Failure, JobRow, VideoRow};
+use horahora_storage::tables::{DonationTag, Failure, JobRow, VideoRow};
 
 use super::{Deps, listing::turns::next_videos, local_io, rows::video_row};
 use crate::requesters::ingest_for_video;
@@ -51,7 +51,7 @@ impl SourceSite {
                     self.publish_availability(&[*group], video.id.clone(), false).await?;
                 }
                 // The site wants fewer requests. Later listings look up the other videos.
-                Err(failure) if matches!(failure.code, Code::RateLimited | Code::Budget) => break,
+                Err(failure) if failure.code.is_site_pause() => break,
                 Ok(_) | Err(_) => {}
             }
         }

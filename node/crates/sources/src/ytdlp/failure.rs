@@ -122,6 +122,7 @@ fn meaning(code: Code) -> &'static str {
         Code::Unwanted => "The options of the request exclude this video.",
         Code::Budget => "This node has reached its request limit for the site. It will continue later.",
         Code::Damaged
+        | Code::Outage
         | Code::TooLarge
         | Code::NotMedia
         | Code::ToolBroken

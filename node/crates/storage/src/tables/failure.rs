@@ -75,6 +75,8 @@ pub enum Code {
     TooLarge,
     /// This node has used up its request limit for the site, or the current hour is excluded.
     Budget,
+    /// Several links of the site have failed in a row, so the site or this node's network is down.
+    Outage,
 }
 
 impl Code {
@@ -82,6 +84,12 @@ impl Code {
     #[must_use]
     pub fn is_withheld(self) -> bool {
         matches!(self, Self::Gone | Self::Legal | Self::Login | Self::Geo | Self::Forbidden)
+    }
+
+    /// Whether all requests to the site must wait. That is no fault of one video or job.
+    #[must_use]
+    pub fn is_site_pause(self) -> bool {
+        matches!(self, Self::RateLimited | Self::Budget | Self::Outage)
     }
 
     /// Whether the video is not archived on purpose.
@@ -214,7 +222,7 @@ impl Failure {
             Code::NotYet => retry(10 * MINUTE, 50, State::Failed),
             // A block is no fault of the job. The pause of the site grows instead: see `pace`.
             Code::RateLimited => retry(30 * SECOND, u32::MAX, State::Failed),
-            Code::Budget => retry(MINUTE, u32::MAX, State::Failed),
+            Code::Budget | Code::Outage => retry(MINUTE, u32::MAX, State::Failed),
             Code::Forbidden | Code::Refused => retry(5 * MINUTE, 3, State::NeedsOperator),
             // A connection may be down for days.
             Code::Transient => retry(15 * SECOND, 30, State::Failed),

@@ -61,7 +61,7 @@ impl ApprovalDetails {
                     }
                 }
                 // The site wants fewer requests. Later listings look up the other videos.
-                Err(failure) if matches!(failure.code, Code::RateLimited | Code::Budget) => break,
+                Err(failure) if failure.code.is_site_pause() => break,
                 Err(_) => {}
             }
         }

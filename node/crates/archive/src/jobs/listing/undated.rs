@@ -104,9 +104,7 @@ impl<'a> Undated<'a> {
             Some(at) => Some(at),
             None => match self.ingest.ask(&item.url).await {
                 Ok(found) => found.and_then(|found| found.first.first()?.published),
-                Err(failure)
-                    if matches!(failure.code, Code::RateLimited | Code::Budget | Code::Transient) =>
-                {
+                Err(failure) if failure.code.is_site_pause() || failure.code == Code::Transient => {
                     return Err(failure);
                 }
                 Err(_) => None,

@@ -158,7 +158,7 @@ impl Run {
             Err(failure) => {
                 self.note(Some(failure.code), &failure.reason);
                 match failure.code {
-                    Code::RateLimited | Code::Budget => (None, MAX_FAILURES),
+                    code if code.is_site_pause() => (None, MAX_FAILURES),
                     // These concern single videos.
                     Code::Geo | Code::NotYet => (None, failures),
                     _ => (None, failures + 1),
