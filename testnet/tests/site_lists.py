@@ -5,6 +5,7 @@ usage: site_lists.py PLUGINS
 import sys
 import tempfile
 from collections.abc import Sequence
+from datetime import UTC, datetime
 from typing import NamedTuple
 
 from horahora_driver import canned
@@ -95,6 +96,26 @@ def check_end_of_search() -> None:
     assert (len(found.ids), found.problems) == (50, ['the site does not show it']), found
 
 
+def check_continued_tag() -> None:
+    """A listing continues at any depth with a few requests. Three videos share each second."""
+    total = 250_000
+
+    def search(query: dict[str, str]) -> dict:
+        assert int(query['_offset']) <= 100_000, query
+        first = 3 * (canned.START - int(datetime.fromisoformat(until).timestamp())) if (until := query.get('filters[startTime][lte]')) else 0
+        rows = [{'contentId': f'sm{number}', 'startTime': datetime.fromtimestamp(canned.START - number // 3, UTC).isoformat()}
+                for number in range(first + int(query['_offset']), total)[:100]]
+        return {'meta': {'status': 200, 'totalCount': total - first}, 'data': rows}
+
+    for skip in 0, 250, 99_950, 100_000, 150_050, 249_000:
+        with canned.responding({'/api/v2/snapshot/video/contents/search': search}) as requests:
+            events = canned.drive(['list', str(skip), '150', '.', '--plugin-dirs', PLUGINS, '--no-cache-dir', '--', 'https://www.nicovideo.jp/tag/a'])
+        skipped = next(event['skipped'] for event in events if event['t'] == 'source')
+        assert 0 <= skip - skipped < 110 and len(requests) <= 6, (skip, skipped, len(requests))
+        assert [event['id'] for event in events if event['t'] == 'item'] == [f'sm{skipped + at}' for at in range(150)], skip
+
+
+check_continued_tag()
 check_hidden_collections()
 check_challenges()
 check_counts()

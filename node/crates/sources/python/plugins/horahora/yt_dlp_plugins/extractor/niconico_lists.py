@@ -37,7 +37,7 @@ class _Found:
             if day := query.get(name, [''])[0]:
                 time = 'T00:00:00+09:00' if name == 'start' else 'T23:59:59+09:00'
                 self.query[f'filters[startTime][{bound}]'] = day + time
-        self.by_time, self.skipped = self.query['_sort'] == '-startTime', 0
+        self.by_time, self.offset = self.query['_sort'] == '-startTime', 0
         self.first, self.total = self._page(0, 'Downloading page 1')
 
     def _page(self, offset: int, note: str) -> tuple[list[Any], int | None]:
@@ -53,13 +53,23 @@ class _Found:
 
     def skip(self, count: int) -> int:
         """Skips whole pages at the start. Returns the number of skipped videos."""
-        self.skipped = min(count, DEEPEST - PAGE, self.total or 0) // PAGE * PAGE if self.by_time else 0
-        return self.skipped
+        skipped = self.offset = min(count, self.total or 0) // PAGE * PAGE if self.by_time else 0
+        # Otherwise a node would have to read all results after the maximum offset without an interruption.
+        while self.offset >= DEEPEST:
+            rows, _ = self._page(DEEPEST - PAGE, 'Skipping known results')
+            if len(rows) < PAGE or not (last := rows[-1].get('startTime')):
+                skipped, self.offset = skipped - self.offset + DEEPEST - PAGE, DEEPEST - PAGE
+                break
+            self.query['filters[startTime][lte]'] = last
+            self.first, self.offset = [], self.offset - DEEPEST
+            # The filter returns the videos of that second again.
+            skipped -= sum(row.get('startTime') == last for row in rows)
+        return skipped
 
     def __iter__(self) -> Iterator[Any]:
         seen: set[str] = set()
-        rows, offset, number = self.first, self.skipped, 1
-        if offset:
+        rows, offset, number = self.first, self.offset, 1
+        if offset or (self.total and not rows):
             rows, _ = self._page(offset, f'Downloading from {offset}')
         while True:
             fresh = [row for row in rows if row.get('contentId') and row['contentId'] not in seen]
