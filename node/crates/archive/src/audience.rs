@@ -39,6 +39,7 @@ use tokio::sync::{Notify, RwLock, RwLockReadGuard, RwLockWriteGuard};
 mod admission;
 pub(crate) mod earlier;
 pub mod evidence;
+pub(crate) mod guest_checks;
 #[cfg(test)]
 mod histories;
 mod links;

@@ -40,6 +40,7 @@ use crate::{audience::Audience, jobs::Deps, safety::Safety, wanted::WantedList};
 
 mod downloads_of_others;
 mod group_work;
+mod guest_checks;
 mod moves;
 mod plan;
 mod questions;
@@ -134,6 +135,10 @@ impl Sharing {
             recorded: Arc::default(),
         };
         tasks.keep("moves", moves::follow(sharing.clone()));
+        tasks.keep(
+            "guest checks",
+            guest_checks::follow(sharing.clone(), deps.quiet_hours.clone(), deps.dir.clone()),
+        );
         tasks.keep("recalls", recalls::follow(sharing.clone()));
         tasks.spawn("repeated take-backs", recalls::repeat(sharing.clone()));
         tasks.spawn("released requests", released_requests::review(audience.clone(), deps.fetch.clone()));
@@ -407,6 +412,13 @@ impl Sharing {
             let mut batch = Batch::default();
             for request in sharing.own_requests(&[sharing.audience.local()])? {
                 sharing.audience.forget_public_choice(&request, only_personal, &mut batch)?;
+            }
+            if !only_personal {
+                crate::audience::guest_checks::forget_group(
+                    &sharing.store,
+                    &sharing.feeds.home(),
+                    &mut batch,
+                )?;
             }
             sharing.store.write(batch)
         })

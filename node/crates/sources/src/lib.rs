@@ -485,18 +485,22 @@ impl Ingest {
         self.has_login(url) && availability::may_be_private(url)
     }
 
-    /// Whether the site lists the videos of a link without an account.
+    /// Whether the site lists the videos of a link without an account. A block of guests counts as no, and does not pause the
+    /// site, because the account may still work.
     ///
     /// # Errors
-    /// If the site gives no answer about the link now.
+    /// If the site cannot be reached now.
     #[boxed]
     pub async fn lists_without_login(&self, url: &str) -> Result<bool, Failure> {
         let guest = self.with_login(Login::Guest);
         let listed = async {
             let mut lister = guest.list(url, ListRange { skip: 0, most: 1, since: None }).await?;
-            Ok(!guest.next(&mut lister, |_| false).await?.is_empty())
+            Ok::<_, Failure>(!lister.next(|_| false).await?.is_empty())
         };
-        login::is_open(listed.await)
+        match listed.await {
+            Err(failure) if failure.code == Code::RateLimited => Ok(false),
+            listed => login::is_open(listed),
+        }
     }
 
     /// The people to whom the site gives a video. This stores its details in `dir`.

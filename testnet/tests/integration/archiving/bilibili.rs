@@ -403,6 +403,40 @@ async fn video_blocked_by_risk_control_is_downloaded_after_the_block() {
 }
 
 #[tokio::test]
+async fn video_is_stored_while_guests_are_blocked_and_shared_if_it_proves_public() {
+    let fixture = fixture().await.unwrap();
+    let (mut node, dir) = node_at(&fixture).await;
+    node.stop().await.unwrap();
+    let cookies = dir.path().join("cookies.txt");
+    let jar = "# Netscape HTTP Cookie File\n.bilibili.com\tTRUE\t/\tFALSE\t4000000000\taccount\tada\n";
+    std::fs::write(&cookies, jar).unwrap();
+    let config =
+        format!("[sites.\"bilibili.com\"]\nrequests_per_minute = 0\ncookies = '{}'\n", cookies.display());
+    std::fs::write(dir.path().join("config.toml"), config).unwrap();
+    node.restart().await.unwrap();
+    let visibility = async |node: &Node, id: &str| {
+        node.cli_json(&["audience", &format!("bilibili:{id}")]).await.unwrap()["visibility"].clone()
+    };
+    // The checks run in this order.
+    let (hidden, marked, public) = ("BV1Hora00001", "BV1Hora00002", "BV1Hora00003");
+    for id in [hidden, marked, public] {
+        fixture.set_error(&format!("{id}_guest"), Some("412"));
+        node.archive(&format!("https://www.bilibili.com/video/{id}")).await.unwrap();
+        assert_eq!(visibility(&node, id).await, "private", "{id}");
+        fixture.set_error(&format!("{id}_guest"), (id == hidden).then_some("private"));
+    }
+    node.cli_json(&["audience", &format!("bilibili:{marked}"), "--household"]).await.unwrap();
+    node.stop().await.unwrap();
+    node.restart().await.unwrap();
+    let is_shared = async || Ok(visibility(&node, public).await == "public");
+    node.until("the public video is shared", is_shared).await.unwrap();
+    for id in [hidden, marked] {
+        assert_eq!(visibility(&node, id).await, "private", "{id}");
+    }
+    assert_eq!(fixture.served(public), 1);
+}
+
+#[tokio::test]
 async fn channel_is_archived_with_its_tabs_and_their_playlists() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;

@@ -16,6 +16,7 @@ use crate::{
     audience::{
         DefaultGroup, Occasion, Protection,
         evidence::{self, Reading},
+        guest_checks,
         questions::{self, Question},
     },
     jobs::{Deps, episodes::describe_episode, imports::has_side_file, local_io},
@@ -63,16 +64,34 @@ impl Privacy {
         // The audience of a file has been decided by its import.
         defaults
             .retain(|default| groups.contains(&default.group) || Occasion::of_new(job) == Occasion::Download);
-        let is_public = match evidence::is_public(id, &info, reading(job, dir)) {
-            _ if !links.is_empty() => false,
-            Some(is_public) => is_public,
-            // Only a video that a group would get is worth another request to its site.
-            None if defaults.is_empty() => false,
-            None => ingest.works_without_login(&job.url, &dir.join("without-login")).await?,
-        };
         // A further capture does not change what the first one has shown.
         let is_first =
             self.deps.catalogue.captures.authored(&video)?.iter().all(|(_, row)| row.revisions.is_empty());
+        let shown = evidence::is_public(id, &info, reading(job, dir));
+        let has_check = is_first && guest_checks::of(&self.deps.store, id)?.is_some();
+        let is_public = match shown {
+            _ if shown == Some(false) || !links.is_empty() => {
+                if has_check {
+                    guest_checks::end(&self.deps.store, id)?;
+                }
+                false
+            }
+            // An earlier attempt has withdrawn the video from its groups, which only its check undoes.
+            _ if has_check => false,
+            Some(is_public) => is_public,
+            // Only a video that a group would get is worth another request to its site.
+            None if defaults.is_empty() => false,
+            None => match ingest.works_without_login(&job.url, &dir.join("without-login")).await {
+                Ok(is_open) => is_open,
+                // A site can block guests for months, so the video is stored first.
+                Err(failure) if is_first => {
+                    tracing::info!(video = %id, "could not check whether the video is public, so it stays on this node for now: {failure}");
+                    self.check_later(id, &job.url, &defaults)?;
+                    false
+                }
+                Err(failure) => return Err(failure),
+            },
+        };
         audience.records().store(id, !is_public && is_first)?;
         if is_public {
             self.add_to_defaults(id, &defaults)?;
@@ -103,6 +122,19 @@ impl Privacy {
         }
         tx.put_video(&video);
         tx.commit().map_err(local_io)
+    }
+
+    /// Queues another guest check, which can undo only what the missing response causes.
+    fn check_later(&self, id: &VideoId, url: &str, defaults: &[DefaultGroup]) -> Result<(), Failure> {
+        let audience = &self.deps.audience;
+        if audience.records().facts(id)?.is_personal {
+            return Ok(());
+        }
+        let mut groups = Vec::new();
+        for default in defaults {
+            groups.extend((!audience.withdrawn(&default.group).has_video(id)?).then_some(default.group));
+        }
+        Ok(guest_checks::add(&self.deps.store, id, url, groups)?)
     }
 
     /// Gives a public video the default groups that lack its request.

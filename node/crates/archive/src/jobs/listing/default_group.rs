@@ -65,7 +65,7 @@ impl<'a> DefaultGroup<'a> {
         Ok(is_taken.then_some(group))
     }
 
-    /// Whether only this node's account can read a link.
+    /// Whether only this node's account can read a link now. Each download then has its own guest check.
     pub(super) async fn needs_account(&self, url: &str) -> Result<bool, Failure> {
         let ingest = &self.deps.ingest;
         Ok(ingest.may_read_private(url) && !ingest.lists_without_login(url).await?)
