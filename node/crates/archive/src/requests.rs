@@ -230,6 +230,7 @@ impl Requests {
         if !wanted.is_bounded() {
             return Err(RequestError::TooLong.into());
         }
+        let started = clock::now();
         let (id, row) = self.find_or_create(text, group, wanted).await?;
         let known = filtered_options(&row);
         let wanted = edit_options(known.clone())?;
@@ -241,8 +242,23 @@ impl Requests {
         let is_left_alone = is_served && !self.may_change(&row);
         if row.stand == RequestStatus::Paused || (wanted != known && !is_left_alone) {
             self.edit(&id, Some(RequestStatus::Active), wanted).await?;
+        } else if row.by == Some(self.feeds.me()) && row.at >= started && self.is_shared_list(&row) {
+            // Without its options, a new request looks like one that only joins a subscription, which this node may not know yet.
+            match self.change(&id, None, None).await {
+                Ok(()) | Err(RequestError::NotOwn) => {}
+                Err(error) => return Err(error.into()),
+            }
         }
         Ok(id)
+    }
+
+    /// Whether a request follows a list that other members may follow too. Links of single videos are too many for a second entry.
+    fn is_shared_list(&self, row: &RequestRow) -> bool {
+        let view = row.group.and_then(|group| self.groups.get(&group));
+        let is_search = ["/tag/", "/search"].iter().any(|sign| row.url.contains(sign));
+        archives_new(row)
+            && (is_search || is_known_list(row))
+            && view.is_some_and(|view| view.group.members.len() > 1)
     }
 
     /// Finds the request for this source in the group, or creates it. Returns the row with the options that the group

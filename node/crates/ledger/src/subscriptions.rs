@@ -3,7 +3,7 @@
 //! All requests for one source are one subscription until a change removes it. The next request then begins a new one. Every
 //! reader of a group has these records. Only members turn them into rows and jobs, with `apply::request_rows`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp, VideoId,
@@ -21,7 +21,7 @@ use horahora_system::source_url::check_link;
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 
 use crate::{
-    apply::requests::{in_effect, told_options},
+    apply::requests::{in_effect, is_wider, told_options},
     catalogue::Catalogue,
     groups::{View, key_of},
 };
@@ -41,6 +41,8 @@ const ANY: Table<IgnoredAny> = Table::named(NAME);
 const PAGE: usize = 1_000;
 /// Number of requests that [`began_before`] reads. Every page needs its result, and a group can have many thousands.
 const SAMPLE: usize = 32;
+/// Time after a request within which its writer publishes the options that it was made with.
+const FIRST_OPTIONS_MS: u64 = 60_000;
 
 /// The requests for one source from the first one to their removal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -142,6 +144,19 @@ pub(crate) fn of_source(
 /// The time of the latest request or change for a source.
 pub(crate) fn latest_time(store: &Store, view: &View, source: &Cid) -> Result<Option<Timestamp>, StoreError> {
     Ok(events(store, &Batch::default(), view, source)?.last().map(|event| event.at))
+}
+
+/// Whether the subscription wants videos that the first listing of this request may have left out.
+pub(crate) fn began_narrower(
+    store: &Store,
+    batch: &Batch,
+    view: &View,
+    request: &Cid,
+) -> Result<bool, StoreError> {
+    let Some(source) = source_of(store, batch, &view.id, request)? else { return Ok(false) };
+    let events = events(store, batch, view, &source)?;
+    let Some((_, first)) = first_options(&events).remove(request) else { return Ok(false) };
+    Ok(fold(events).last().is_some_and(|current| is_wider(&current.options, &first)))
 }
 
 /// The source of a request that counts.
@@ -329,10 +344,52 @@ fn sort(events: &mut [Event], is_from_admin: impl Fn(&Place) -> bool) {
     });
 }
 
+/// The options with which requests were made, each with the index of the change that has them. A member that knows a subscription
+/// names that one in its changes, so a later request has such options only if its writer knew no other.
+fn first_options(events: &[Event]) -> BTreeMap<Cid, (usize, Options)> {
+    let (mut unchanged, mut found) = (BTreeMap::new(), BTreeMap::new());
+    for (index, event) in events.iter().enumerate() {
+        match &event.action {
+            Action::Request(request) => {
+                unchanged.insert((event.request, event.node), (event.at, request.follow));
+            }
+            Action::Change(status, options) => {
+                if let Some((requested_at, follow)) = unchanged.remove(&(event.request, event.node))
+                    && (*status, options.follow) == (RequestStatus::Active, follow)
+                    && event.at.ms_since(requested_at) <= FIRST_OPTIONS_MS
+                {
+                    found.insert(event.request, (index, in_effect(options.clone())));
+                } else {
+                    // A change after an edit may be meant to undo that edit.
+                    unchanged.clear();
+                }
+            }
+            Action::Filter(_) => {}
+        }
+    }
+    found
+}
+
+/// Like any further subscriber, one that did not know the subscription adds only later or earlier videos. A date and a number
+/// cannot be combined: without both limits, the group would download a whole source that nobody wants.
+fn add_subscriber(options: &mut Options, wanted: &Options) {
+    options.follow |= wanted.follow;
+    let has_all_dates = wanted.since <= options.since;
+    let has_all_newest = wanted.newest.is_none_or(|new| options.newest.is_some_and(|old| old <= new));
+    if has_all_dates && has_all_newest {
+        (options.since, options.newest) = (wanted.since, wanted.newest);
+    }
+}
+
 fn fold(events: Vec<Event>) -> Vec<Subscription> {
+    let first_options = first_options(&events);
     let mut all = Vec::<Subscription>::new();
-    for Event { request: id, at, node, action, .. } in events {
+    for (index, Event { request: id, at, node, action, .. }) in events.into_iter().enumerate() {
+        let first = first_options.get(&id);
         match (action, all.last_mut()) {
+            (Action::Change(..), Some(current)) if first.is_some_and(|(change, _)| *change == index) => {
+                current.changed = Some((at, node));
+            }
             (Action::Change(status, options), Some(current)) => {
                 (current.status, current.options, current.changed) =
                     (status, in_effect(options), Some((at, node)));
@@ -342,12 +399,15 @@ fn fold(events: Vec<Event>) -> Vec<Subscription> {
             (Action::Change(..) | Action::Filter(_), None) => {}
             (Action::Request(request), Some(current)) if current.status != RequestStatus::Removed => {
                 current.options.follow |= request.follow && current.changed.is_none();
+                if let Some((_, wanted)) = first {
+                    add_subscriber(&mut current.options, wanted);
+                }
                 current.requests.push(Requested { id, node, at });
             }
             (Action::Request(Request { url, follow, .. }), _) => all.push(Subscription {
                 url,
                 status: RequestStatus::Active,
-                options: told_options(follow),
+                options: first.map_or_else(|| told_options(follow), |(_, options)| options.clone()),
                 filters: None,
                 taken: BTreeSet::new(),
                 requests: vec![Requested { id, node, at }],
@@ -391,6 +451,71 @@ mod tests {
             folded(&[(1, 10, 1, None), (3, 20, 1, Some(Removed)), (2, 30, 2, None)]),
             [(Removed, 1), (Active, 1)]
         );
+    }
+
+    fn limited(since: Option<u64>, newest: Option<u32>) -> Options {
+        Options { since: since.map(Timestamp), newest, ..told_options(true) }
+    }
+
+    /// Each event is a writer, a time, the writer of its request, and options if it is a change.
+    fn options_after(events: Vec<(u8, u64, u8, Option<Options>)>) -> Options {
+        let mut all = Vec::new();
+        for (seq, (writer, at, requester, options)) in (0..).zip(events) {
+            let request = Action::Request(Request { v: 1, url: String::new(), follow: true });
+            all.push(Event {
+                request: Cid::of(Codec::DagCbor, &[requester]),
+                at: Timestamp(at),
+                node: NodeId::from_public_key([writer; 32]),
+                incarnation: 1,
+                seq,
+                action: options.map_or(request, |options| Action::Change(Active, options)),
+            });
+        }
+        sort(&mut all, |_| false);
+        fold(all).remove(0).options
+    }
+
+    #[test]
+    fn concurrent_subscribers_get_the_older_videos_that_either_wants() {
+        for (narrow, wide) in [
+            (limited(Some(9), None), limited(None, None)),
+            (limited(Some(9), None), limited(Some(5), None)),
+            (limited(None, Some(3)), limited(None, Some(4))),
+        ] {
+            for [requested, changed] in [[1, 2], [1, 15], [1, 30], [12, 15], [12, 30], [900_000, 900_001]] {
+                let events = vec![
+                    (1, 10, 1, None),
+                    (1, 20, 1, Some(narrow.clone())),
+                    (2, requested, 2, None),
+                    (2, changed, 2, Some(wide.clone())),
+                ];
+                assert_eq!(options_after(events), wide, "{requested} {changed}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_an_edit_narrows_the_subscription_of_another_member() {
+        let (all, new) = (limited(None, None), limited(Some(9), None));
+        for (changes, expected) in [
+            (vec![(2, 21, 2, Some(new.clone()))], &all),
+            (vec![(2, 21, 1, Some(new.clone()))], &new),
+            (vec![(2, 21 + FIRST_OPTIONS_MS, 2, Some(new.clone()))], &new),
+            (vec![(2, 21, 1, Some(all.clone())), (1, 22, 1, Some(new.clone()))], &new),
+            (vec![(2, 21, 2, Some(new.clone())), (2, 22, 2, Some(new.clone()))], &new),
+        ] {
+            let events = [vec![(1, 10, 1, None), (2, 20, 2, None)], changes].concat();
+            assert_eq!(options_after(events.clone()), *expected, "{events:?}");
+        }
+    }
+
+    #[test]
+    fn no_subscriber_gets_a_whole_source_by_accident() {
+        let newest = limited(None, Some(3));
+        let known = vec![(1, 10, 1, None), (1, 11, 1, Some(newest.clone())), (2, 20, 2, None)];
+        assert_eq!(options_after(known.clone()), newest);
+        let with_date = [known, vec![(2, 21, 2, Some(limited(Some(9), None)))]].concat();
+        assert_eq!(options_after(with_date), newest);
     }
 
     #[test]

@@ -244,13 +244,29 @@ fn add_videos(
     }
     if listing.last {
         row.listings = row.listings.max(listing.n.saturating_add(1));
-        catalogue.close(tx, &JobKey::List { request: row.id, n: listing.n })?;
+        if !lacks_wanted_videos(catalogue, group, &row, listing, tx)? {
+            catalogue.close(tx, &JobKey::List { request: row.id, n: listing.n })?;
+        }
     }
     if row != before {
         requests::put(tx, &key, &row);
     }
     catalogue.events.emit(Event::Request(row.id));
     Ok(())
+}
+
+/// Whether this is the first listing of a member that subscribed with narrower options, and did not know the row's request.
+fn lacks_wanted_videos(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    row: &RequestRow,
+    listing: &Listing,
+    batch: &Batch,
+) -> Result<bool, StoreError> {
+    match catalogue.groups.get(group).filter(|_| listing.n == 0 && listing.request != row.id) {
+        Some(view) => subscriptions::began_narrower(&catalogue.store, batch, &view, &listing.request),
+        None => Ok(false),
+    }
 }
 
 fn add_video(
