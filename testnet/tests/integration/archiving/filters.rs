@@ -80,7 +80,7 @@ async fn filters_leave_out_videos_on_every_member_until_they_are_taken_or_wanted
 }
 
 #[tokio::test]
-async fn every_member_downloads_videos_that_were_too_old_once_the_date_is_removed() {
+async fn every_member_downloads_videos_that_were_too_old_once_the_date_is_earlier() {
     let fixture = fixture().await.unwrap();
     let nodes = two_members(&fixture).await;
     let [a, b] = &nodes;
@@ -88,7 +88,9 @@ async fn every_member_downloads_videos_that_were_too_old_once_the_date_is_remove
     a.cli_json(&["follow", "https://ch.nicovideo.jp/rabbit_2/video", "--group", GROUP]).await.unwrap();
     let request = until_counted(&nodes, 0, 2).await;
     b.cli_json(&["pause"]).await.unwrap();
-    b.cli_json(&["downloads", "edit", request["id"].as_str().unwrap(), "--since", ""]).await.unwrap();
+    b.cli_json(&["downloads", "edit", request["id"].as_str().unwrap(), "--since", "2007-01-01"])
+        .await
+        .unwrap();
     until_counted(&nodes[..1], 2, 0).await;
 }
 

@@ -54,6 +54,9 @@ pub fn change_request(
     let is_widened = is_wider(&change.options, &options_of(row));
     let before = std::mem::replace(&mut row.stand, change.stand);
     row.options = Some(change.options.clone());
+    if is_widened || (before == RequestStatus::Removed && row.stand != before) {
+        row.widened_at = Some(clock::now());
+    }
     put(tx, key, row);
     if row.stand == RequestStatus::Removed {
         tx.remove(&LEFT_OUT, &row.id.to_bytes());
@@ -248,16 +251,13 @@ pub fn update_video(
     Ok(())
 }
 
-/// Whether a request without limits has come after a job ended at a limit of date or size. Each member ends its own job, so the
-/// member that reads the list again cannot start it for the others.
+/// Whether a request has come or widened after a job ended at a limit of date or size. Each member ends its own job, so the member
+/// that reads the list again cannot start it for the others. Only another attempt shows whether the new limits include the video.
 fn lifts_limits(request: &RequestRow, job: &JobRow) -> bool {
-    let options = options_of(request);
     job.code == Some(Code::Unwanted)
         && !is_local(&job.url)
         && request.stand != RequestStatus::Removed
-        && options.since.is_none()
-        && options.max_bytes.is_none()
-        && job.updated < request.changed.map_or(request.at, |(at, _)| at)
+        && job.updated < request.widened_at.unwrap_or(request.at)
 }
 
 /// Pauses, resumes or removes a job that is not running. Returns the job if it changed. `request` is one that lists its video.

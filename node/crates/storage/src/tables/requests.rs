@@ -82,6 +82,9 @@ pub struct RequestRow {
     /// Time at which this node last learned of videos from a listing of the whole source. Later ones are new uploads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backlog_at: Option<Timestamp>,
+    /// Time at which this node last learned that the request wants more videos. Jobs that left one out before then start again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub widened_at: Option<Timestamp>,
     /// Time of the next listing; 0 for never.
     #[serde(default)]
     pub next_at: Timestamp,
@@ -120,6 +123,7 @@ impl RequestRow {
             repeated_at: None,
             listed_at: Timestamp::default(),
             backlog_at: None,
+            widened_at: None,
             next_at: Timestamp::default(),
             interval_ms: 0,
         }
