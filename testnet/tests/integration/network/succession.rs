@@ -1,6 +1,7 @@
 //! Members that come and go: refused roles, the last admin, void admissions, and the verdicts and videos of former members.
 
 use horahora_testnet::{
+    chaos::clock,
     cluster::{Node, fixture},
     fixture::Fixture,
     ports::fixed_address,
@@ -256,6 +257,38 @@ async fn verdicts_stay_or_lapse_only_by_an_answer() {
     let has_lapsed = async || Ok(status("sm2").await == StatusCode::FORBIDDEN);
     attic.until("the removed member's approval has lapsed", has_lapsed).await.unwrap();
     assert_eq!(status("sm1").await, StatusCode::OK, "the demoted member's approval stays");
+}
+
+#[tokio::test]
+async fn a_holder_checks_the_video_of_an_absent_member_on_its_site() {
+    const VIDEO: &str = "/api/v1/videos/fixtube%3Afxt1";
+    const ABSENT_S: i64 = 73 * 3_600;
+    let fixture = fixture().await.unwrap();
+    let mut nodes = [start(&fixture, "attic").await, start(&fixture, "barn").await];
+    clock::restart_with_own_clock(&mut nodes[0]).await.unwrap();
+    form_group(&nodes).await;
+    let [mut holder, mut author] = nodes;
+    set_copies(&holder, 1).await;
+    holder.cli_json(&["pause"]).await.unwrap();
+    let request = request_in_group(&author, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
+    author.settled(&request, &["done"]).await.unwrap();
+    holder.cli_json(&["resume"]).await.unwrap();
+    let is_stored = async || Ok(holder.get_as_admin(VIDEO).await?["held"] == "whole");
+    holder.until("the member stores the video", is_stored).await.unwrap();
+    author.stop().await.unwrap();
+    let is_alone = async || Ok(holder.get_as_admin("/api/v1/node").await?["connected"] == 0);
+    holder.until("the author is offline", is_alone).await.unwrap();
+    fixture.set_error("fxt1", Some("removed"));
+    clock::run_until(&[&holder], 0, ABSENT_S).await.unwrap();
+    // A start plans the check for one of the next three days, and the second start finds it due.
+    holder.stop().await.unwrap();
+    holder.restart().await.unwrap();
+    assert_pages_show(&holder, &["/watch/fixtube%3Afxt1"], "A former member archived this video").await;
+    holder.stop().await.unwrap();
+    clock::set(holder.data(), 3 * ABSENT_S).unwrap();
+    holder.restart().await.unwrap();
+    let is_gone = async || Ok(!holder.get_as_admin(VIDEO).await?["gone_at"].is_null());
+    holder.until("the video is marked as gone", is_gone).await.unwrap();
 }
 
 #[tokio::test]

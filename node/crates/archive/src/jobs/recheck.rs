@@ -1,6 +1,6 @@
 //! The `look` job checks archived videos for changes on their original site. New comments, subtitles and details are stored
 //! next to the old ones. If the site offers a better version, the video is captured again. Each node checks the videos that it
-//! captured. For those of former members, a holder checks only whether the site still has them.
+//! captured. For those of former and absent members, a holder checks only whether the site still has them.
 
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
-//! The videos of former members. Their authors no longer report to the group, so one holder checks whether the site still has each.
+//! The videos of former members, and of those that have been offline for days. Their authors no longer report to the group, so one
+//! holder checks whether the site still has each.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_ledger::{catalogue::Catalogue, group_mirrors, groups::View, keeping, lending};
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, group::GroupId};
@@ -11,14 +12,20 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use crate::jobs::{Deps, recheck_times::plan_first_recheck};
+use crate::{
+    jobs::{Deps, recheck_times::plan_first_recheck},
+    safety::Census,
+};
 
 /// Rows per database read.
 const PAGE: usize = 1_000;
 /// Start of the keys of checks in [`JOBS`].
 const JOB_PREFIX: &[u8] = b"look/";
 
-/// A video that this node stores, and of which no current member of a group has a capture.
+/// The groups of this node that have former or absent members, each with its present ones.
+pub(super) type Memberships = BTreeMap<GroupId, BTreeSet<NodeId>>;
+
+/// A video that this node stores, and of which no present member of a group has a capture.
 #[derive(Debug)]
 pub(super) struct Orphan {
     /// A capture that this node stores.
@@ -48,7 +55,8 @@ impl Orphan {
         for group in groups {
             let in_group: Vec<_> = captures.iter().filter(|(_, row)| row.groups.contains(group)).collect();
             let view = catalogue.groups().get(group).filter(|view| catalogue.groups().takes_part(view));
-            if !view.is_some_and(|view| in_group.iter().all(|(_, row)| is_by_former_member(&view, row))) {
+            let present = view.map(|view| present_members(&census, &view));
+            if !present.is_some_and(|present| in_group.iter().all(|(_, row)| lacks_author(&present, row))) {
                 continue;
             }
             let mut holders = vec![me];
@@ -89,19 +97,18 @@ impl Orphan {
     }
 }
 
-/// The groups of this node that have former members, each with its current ones.
-pub(super) fn memberships(catalogue: &Catalogue) -> Vec<(GroupId, Vec<NodeId>)> {
+pub(super) fn memberships(deps: &Deps) -> Memberships {
+    let (groups, census) = (deps.catalogue.groups(), deps.safety.census());
     let of = |view: &View| {
-        let members: Vec<_> =
-            view.group.members.keys().copied().filter(|node| view.group.counts(node)).collect();
-        let has_former = !view.group.gone.is_empty() || members.len() < view.group.members.len();
-        (has_former && catalogue.groups().takes_part(view)).then_some((view.id, members))
+        let present = present_members(&census, view);
+        let has_former = !view.group.gone.is_empty() || present.len() < view.group.members.len();
+        (has_former && groups.takes_part(view)).then_some((view.id, present))
     };
-    catalogue.groups().all().iter().filter_map(|view| of(view)).collect()
+    groups.all().iter().filter_map(|view| of(view)).collect()
 }
 
 /// Plans a check for each video that is assigned to this node and has none. Reads all captures.
-pub(super) fn plan_checks(deps: &Deps) -> Result<(), StoreError> {
+pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<(), StoreError> {
     let catalogue = &deps.catalogue;
     let store = &deps.store;
     // A job plans its next check before it ends. In this order of reading, one of the two is seen.
@@ -116,8 +123,8 @@ pub(super) fn plan_checks(deps: &Deps) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         for (key, row) in page? {
             let Ok(capture) = Cid::from_bytes(&key) else { continue };
-            let mut views = row.groups.iter().filter_map(|group| catalogue.groups().get(group));
-            if views.any(|view| is_by_former_member(&view, &row))
+            let mut groups = row.groups.iter().filter_map(|group| memberships.get(group));
+            if groups.any(|present| lacks_author(present, &row))
                 && !planned.contains(&capture)
                 && !running.contains(&row.video)
                 && catalogue.holdings.complete_revision(&capture)?.is_some()
@@ -135,8 +142,15 @@ pub(super) fn plan_checks(deps: &Deps) -> Result<(), StoreError> {
     Ok(())
 }
 
-fn is_by_former_member(view: &View, capture: &CaptureRow) -> bool {
-    capture.by.is_some_and(|author| !view.group.counts(&author))
+/// Most members that stop using their node never leave the group.
+fn present_members(census: &Census<'_>, view: &View) -> BTreeSet<NodeId> {
+    let absent = census.absent_members(&view.id);
+    let members = view.group.members.keys().copied();
+    members.filter(|node| view.group.counts(node) && !absent.contains(node)).collect()
+}
+
+fn lacks_author(present: &BTreeSet<NodeId>, capture: &CaptureRow) -> bool {
+    capture.by.is_some_and(|author| !present.contains(&author))
 }
 
 /// A request with a secret link stays on its node, and members get the link without the secret. A check would take the site's

@@ -65,12 +65,13 @@ impl RecheckSchedule {
             loop {
                 ticks.tick().await;
                 // Holders change all the time, so their changes wait for the next day.
-                let memberships = former_members::memberships(&rechecks.deps.catalogue);
+                let memberships = former_members::memberships(&rechecks.deps);
                 let state =
                     (!memberships.is_empty()).then(|| (clock::maintenance_day(clock::now()), memberships));
-                if state.is_some() && state != planned_for {
+                if let Some((_, memberships)) = state.clone().filter(|_| state != planned_for) {
                     let deps = Arc::clone(&rechecks.deps);
-                    if let Ok(Err(error)) = spawn_blocking(move || former_members::plan_checks(&deps)).await {
+                    let plan = move || former_members::plan_checks(&deps, &memberships);
+                    if let Ok(Err(error)) = spawn_blocking(plan).await {
                         tracing::error!("could not plan the checks of former members' videos: {error}");
                     }
                 }
