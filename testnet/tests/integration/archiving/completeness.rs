@@ -22,6 +22,8 @@ use crate::support::{
     youtube::{Setup, missing_parts},
 };
 
+mod members;
+
 const VIDEOS: usize = 6;
 const LIST: &str = "t_6_all";
 const DAY_S: i64 = 86_400;
