@@ -89,7 +89,30 @@ def check_counts() -> None:
     assert (found := listed('https://space.bilibili.com/7/lists/5', space([], [1, 2, 3], 0))) == (named(1, 2, 3), 3, [], 2), found
 
 
+def search(count: int, dates: str) -> canned.Routes:
+    """Three videos share each second. The site shows 100 results, and `dates` is what it does with a range of dates."""
+    def respond(query: dict) -> dict:
+        rows = [{'bvid': f'BV{number}', 'pubdate': 100 + number // 3} for number in reversed(range(count))]
+        if query['order'] != 'pubdate':
+            rows.reverse()
+        if 'pubtime_end_s' in query and dates != 'ignored':
+            rows = [row for row in rows if dates == 'applied' and row['pubdate'] < int(query['pubtime_end_s'])]
+        rows = rows[:100]
+        return {'code': 0, 'data': {'numPages': (len(rows) + 1) // 2, 'numResults': len(rows), 'result': page_of(rows, query['page'])}}
+
+    return {'/x/web-interface/wbi/search/type': respond}
+
+
 def check_end_of_search() -> None:
+    url = 'https://search.bilibili.com/all?keyword=a&order='
+    for count in 0, 5, 100, 230:
+        found = listed(f'{url}pubdate', search(count, 'applied'))
+        assert (found.ids, found.problems) == (named(*reversed(range(count))), []), found
+    found = listed(f'{url}click', search(230, 'applied'))
+    assert (sorted(found.ids), found.problems) == (sorted(named(*range(230))), []), found
+    for dates in 'ignored', 'refused':
+        found = listed(f'{url}pubdate', search(230, dates))
+        assert (len(found.ids), found.problems) == (100, ['the site does not show it']), found
     routes = {'/x/web-interface/wbi/search/type': lambda query: {
         'code': 0, 'data': {'numPages': 50, 'numResults': 50, 'result': [{'bvid': f'BV{query["page"]}'}]}}}
     found = listed('https://search.bilibili.com/all?keyword=a', routes)

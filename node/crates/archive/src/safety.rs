@@ -597,10 +597,16 @@ impl Census<'_> {
     /// The members of a group of this node that have been offline for so long that their copies no longer count.
     #[must_use]
     pub fn absent_members(&self, group: &GroupId) -> Vec<NodeId> {
+        self.members_offline_for(group, MAX_OFFLINE_MS)
+    }
+
+    /// The members of a group of this node that have been offline for at least this time.
+    #[must_use]
+    pub fn members_offline_for(&self, group: &GroupId, duration_ms: u64) -> Vec<NodeId> {
         let (groups, me) = (self.safety.catalogue.groups(), self.safety.catalogue.me());
         let Some(view) = groups.get(group).filter(|view| groups.takes_part(view)) else { return Vec::new() };
         let others = view.group.members.keys().filter(|node| **node != me && view.group.counts(node));
-        others.filter(|node| self.offline_ms(group, node) >= Some(MAX_OFFLINE_MS)).copied().collect()
+        others.filter(|node| self.offline_ms(group, node) >= Some(duration_ms)).copied().collect()
     }
 
     fn offline_ms(&self, group: &GroupId, node: &NodeId) -> Option<u64> {

@@ -12,10 +12,26 @@ use horahora_web::{Finding, Severity::Warning, tr};
 use super::finding;
 use crate::services::succession::GroupProblem;
 
+/// Time offline after which a member is no longer expected back.
+const VANISHED_AFTER_MS: u64 = 30 * horahora_system::clock::DAY_MS;
+
 /// Reports members that have been offline for so long that their copies no longer count.
 pub(super) fn absent(groups: &Groups, safety: &Safety, names: &Names) -> Option<Finding> {
     let census = safety.census();
-    let mut absent: Vec<_> = groups.joined().iter().flat_map(|group| census.absent_members(group)).collect();
+    let mut absent = Vec::new();
+    for view in groups.joined().iter().filter_map(|group| groups.get(group)) {
+        let vanished = census.members_offline_for(&view.id, VANISHED_AFTER_MS);
+        let admins: Vec<_> = (view.group.members.keys())
+            .filter(|node| view.group.role(node) == Some(Role::Admin) && !vanished.contains(node))
+            .collect();
+        // The remaining admins cannot remove a vanished founder. Its warning would never end, and would hide new ones.
+        let needs_action = |node: &NodeId| {
+            !vanished.contains(node)
+                || admins.is_empty()
+                || admins.iter().any(|admin| view.group.may_rule(admin, node))
+        };
+        absent.extend(census.absent_members(&view.id).into_iter().filter(needs_action));
+    }
     absent.sort_unstable();
     absent.dedup();
     let message = tr("health-absent-said").with("names", names.nodes(&absent));
