@@ -4,7 +4,7 @@
 use horahora_protocol::{
     Cid, Codec, NodeId, VideoId,
     approval::{Ruling, Subject, Verdict},
-    community::Views,
+    community::{PostContent, Removal, UserPost, Views},
     entry::{Body, Listing, kind_of},
     feed::FeedId,
     filter::FilterChange,
@@ -19,7 +19,7 @@ use horahora_storage::{
 };
 use horahora_system::secrets::has_secret;
 
-use super::catalogue::Catalogue;
+use super::{catalogue::Catalogue, group_mirrors::posts::post_row};
 
 /// Under `group ‖ node ‖ video` or `group ‖ node ‖ request`.
 const WITHDRAWN: Table<bool> = Table::named("withdrawn");
@@ -53,7 +53,7 @@ impl<'a> Withdrawn<'a> {
         Ok(!self.store.scan(&WITHDRAWN, &self.prefix, None, 1)?.is_empty())
     }
 
-    /// The part of a body that is about other subjects, if the body also names a withdrawn video.
+    /// The part of a body that the group still needs, if the body names a withdrawn video.
     pub(crate) fn rest_of(&self, body: &Body) -> Result<Option<Body>, StoreError> {
         Ok(match body {
             Body::Verdict(verdict) if verdict.ruling == Ruling::Approved => self
@@ -69,8 +69,18 @@ impl<'a> Withdrawn<'a> {
             Body::Views(views) => self
                 .others(&views.videos, |(video, _)| Some(video))?
                 .map(|videos| Body::Views(Views { v: 1, videos })),
+            Body::Said(post) => self.removal_for(post)?.map(Body::Removal),
             _ => None,
         })
+    }
+
+    /// Stands in for an author's deletion, which names the video. The other members still have the post.
+    fn removal_for(&self, post: &UserPost) -> Result<Option<Removal>, StoreError> {
+        let Ok(act) = post.act.clone().verify() else { return Ok(None) };
+        let PostContent::Erase { target } = &act.what else { return Ok(None) };
+        let is_due = self.has_video(&act.video)?
+            && post_row(self.store, target)?.is_some_and(|row| row.who == act.who && row.home == act.home);
+        Ok(is_due.then(|| Removal { v: 1, target: *target, reason: String::new() }))
     }
 
     /// The items that name no withdrawn video, unless these are all or none.

@@ -2,6 +2,7 @@
 //!
 //! - An own entry about several videos is withheld as a whole once one of them is withdrawn. Its other subjects are repeated with
 //!   the same time, so that the repetition overrides nothing.
+//! - The deletion of a post on a withdrawn video is withheld too. It is repeated as a removal, which names no video.
 //! - Members withhold an own entry about a withdrawn video from this node too, so a restore would lack it. It is repeated in the local
 //!   group, whose entries are in the log of decisions.
 //! - A removal can cut off a take-back that this node has applied already. It cannot be undone, so it is forwarded.
@@ -36,8 +37,8 @@ const WITHHELD_PREFIX: &[u8] = b"withheld/";
 /// The take-backs to forward, under [`CUT_OFF_PREFIX`]` ‖ group ‖ address`.
 const CUT_OFF: Table<EntryBlocks> = Table::named("counted_feeds");
 const CUT_OFF_PREFIX: &[u8] = b"cut-off/";
-/// The kinds of entries that can name several videos.
-const KINDS: [&str; 4] = ["verdict", "listing", "tags", "views"];
+/// The kinds of entries that can need a repetition in their group, and those of the repetitions.
+const KINDS: [&str; 6] = ["verdict", "listing", "tags", "views", "said", "removal"];
 /// The kinds of entries about a video that no other decision has.
 const LOCAL_KINDS: [&str; 5] = ["capture", "origin", "views", "said", "mirror"];
 
@@ -275,7 +276,11 @@ fn key(prefix: &[u8], group: &GroupId) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::withdrawal::Withdrawal;
+    use horahora_protocol::{
+        NodeKey,
+        community::{Act, PostContent, UserPost},
+        withdrawal::Withdrawal,
+    };
 
     use super::*;
     use crate::{
@@ -317,6 +322,45 @@ mod tests {
             }
         }
         revisions
+    }
+
+    /// Publishes a post of a user on the test's video.
+    async fn post(feeds: &Feeds, group: GroupId, user: u8, what: PostContent) -> Cid {
+        let key = NodeKey::from_secret(&[user; 32]);
+        let video = capture("first").video;
+        let act = key.sign(Act { v: 1, who: key.node_id(), home: feeds.me(), at: clock::now(), video, what });
+        let id = act.block().0;
+        let body = Body::Said(UserPost { v: 1, name: "ada".to_owned(), act: act.into_signed() });
+        feeds.publish(&[group], body, |_, _| ()).await.unwrap();
+        id
+    }
+
+    #[tokio::test]
+    async fn deletions_of_comments_reach_the_group_once_despite_a_withdrawal() {
+        let dir = tempfile::tempdir().unwrap();
+        let feeds = feeds(dir.path()).await;
+        let group = sharing_group(&feeds, "Family").await;
+        publish(&feeds, group, Body::Capture(capture("first"))).await;
+        let comment = |text: &str| PostContent::Comment { text: text.to_owned(), reply_to: None };
+        let before = post(&feeds, group, 101, comment("before")).await;
+        let after = post(&feeds, group, 101, comment("after")).await;
+        let kept = post(&feeds, group, 101, comment("kept")).await;
+
+        // A member that is offline now gets this deletion without its body too.
+        post(&feeds, group, 101, PostContent::Erase { target: before }).await;
+        post(&feeds, group, 102, PostContent::Erase { target: kept }).await;
+        withdraw(&feeds, group).await;
+        write_due(&feeds).await.unwrap();
+        post(&feeds, group, 101, PostContent::Erase { target: after }).await;
+        write_due(&feeds).await.unwrap();
+
+        let mut removed = Vec::new();
+        for stored in stored_entries::read(&feeds.store, copies_key(&group, &feeds.me()), None, &|_| true) {
+            if let Body::Removal(removal) = stored.unwrap().body {
+                removed.push(removal.target);
+            }
+        }
+        assert_eq!(removed, [before, after]);
     }
 
     #[tokio::test]

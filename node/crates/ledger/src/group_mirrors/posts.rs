@@ -153,6 +153,6 @@ fn said_entry(blocks: EntryBlocks) -> Option<EntryBlocks> {
     }
 }
 
-fn post_row(store: &Store, post: &Cid) -> Result<Option<PostRow>, StoreError> {
+pub(crate) fn post_row(store: &Store, post: &Cid) -> Result<Option<PostRow>, StoreError> {
     store.get(&POST_KEYS, &post.to_bytes())?.map_or(Ok(None), |Block(key)| store.get(&POSTS, &key))
 }
