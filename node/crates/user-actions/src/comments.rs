@@ -9,7 +9,7 @@ use horahora_ledger::{
     catalogue::Catalogue,
     events::Event,
     feeds::{Feeds, FeedsError, membership::local_group},
-    group_mirrors::posts::leave_with_copies,
+    group_mirrors::posts::{ignore_removals_of_mirrors, leave_with_copies},
 };
 use horahora_protocol::{
     Cid, NodeId, VideoId,
@@ -250,7 +250,7 @@ impl Community {
     pub fn post(&self, act: &Cid) -> Result<Option<PostRow>, StoreError> {
         let key: Option<Block> = self.catalogue.store.get(&POST_KEYS, &act.to_bytes())?;
         let row = key.map(|Block(key)| self.catalogue.store.get(&POSTS, &key)).transpose()?.flatten();
-        row.map(|row| self.with_local_removal(row)).transpose()
+        row.map(|row| self.as_shown_here(row)).transpose()
     }
 
     /// A post on a video, with the groups that show it.
@@ -273,12 +273,15 @@ impl Community {
     fn posts(&self, video: &VideoId, kind: u8, limit: usize) -> Result<Vec<PostRow>, StoreError> {
         let rows = self.catalogue.store.scan(&POSTS, &post_prefix(video, kind), None, limit)?;
         let mut posts =
-            rows.into_iter().map(|(_, row)| self.with_local_removal(row)).collect::<Result<Vec<_>, _>>()?;
+            rows.into_iter().map(|(_, row)| self.as_shown_here(row)).collect::<Result<Vec<_>, _>>()?;
         leave_with_copies(&self.catalogue, video, &mut posts)?;
         Ok(posts)
     }
 
-    fn with_local_removal(&self, mut row: PostRow) -> Result<PostRow, StoreError> {
+    fn as_shown_here(&self, mut row: PostRow) -> Result<PostRow, StoreError> {
+        let groups = self.catalogue.groups();
+        let is_member = |group: &GroupId| groups.get(group).is_some_and(|view| groups.takes_part(&view));
+        ignore_removals_of_mirrors(&self.catalogue.store, &mut row, is_member)?;
         if row.gone.is_none() {
             row.gone = self.catalogue.store.get(&HIDDEN_POSTS, &hidden_key(&row))?;
         }

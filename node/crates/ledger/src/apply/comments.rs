@@ -93,6 +93,19 @@ pub(crate) fn hide_in_group(
     ApplyEntry { store, source, batch }.erase(post, &source.group.to_bytes(), gone).map(drop)
 }
 
+/// Reason for hiding an act, if someone with the right to do so removed it, even before it arrived. The author
+/// comes first, then a moderator of their node, then the admins of its groups.
+pub(crate) fn why_gone(store: &Store, batch: &Batch, row: &PostRow) -> Result<Option<Gone>, StoreError> {
+    let by = |by: &[u8]| store.get_after(batch, &ERASED, &erased_key(&row.id, by));
+    for one in [row.who.public_key(), row.home.public_key()] {
+        if let Some(gone) = by(one)? {
+            return Ok(Some(gone));
+        }
+    }
+    let admins = row.groups.iter().map(|group| by(&group.to_bytes())).collect::<Result<Vec<_>, _>>()?;
+    Ok(admins.into_iter().flatten().min())
+}
+
 struct ApplyEntry<'a> {
     store: &'a Store,
     source: Source,
@@ -141,7 +154,7 @@ impl ApplyEntry<'_> {
             gone: None,
             what: act.what.clone(),
         };
-        row.gone = self.gone(&row)?;
+        row.gone = why_gone(self.store, self.batch, &row)?;
         let key = match &row.what {
             PostContent::Danmaku { at_ms, .. } => post_key(&row.video, 1, *at_ms, &id),
             PostContent::Comment { .. } | PostContent::Vote(_) | PostContent::Erase { .. } => {
@@ -233,25 +246,12 @@ impl ApplyEntry<'_> {
     /// Updates a row according to all removals received so far.
     fn settle(&mut self, key: &[u8], row: &mut PostRow) -> Result<(), StoreError> {
         let was_shown = row.gone.is_none();
-        row.gone = self.gone(row)?;
+        row.gone = why_gone(self.store, self.batch, row)?;
         if was_shown != row.gone.is_none() {
             self.tally(&row.video, |tally| shown(tally, &row.what, !was_shown))?;
         }
         self.batch.put(&POSTS, key, row);
         Ok(())
-    }
-
-    /// Reason for hiding an act, if someone with the right to do so removed it, even before it arrived. The author
-    /// comes first, then a moderator of their node, then the admins of its groups.
-    fn gone(&self, row: &PostRow) -> Result<Option<Gone>, StoreError> {
-        let by = |by: &[u8]| self.store.get_after(self.batch, &ERASED, &erased_key(&row.id, by));
-        for one in [row.who.public_key(), row.home.public_key()] {
-            if let Some(gone) = by(one)? {
-                return Ok(Some(gone));
-            }
-        }
-        let admins = row.groups.iter().map(|group| by(&group.to_bytes())).collect::<Result<Vec<_>, _>>()?;
-        Ok(admins.into_iter().flatten().min())
     }
 
     fn views(&mut self, views: &Views) -> Result<Vec<VideoId>, StoreError> {

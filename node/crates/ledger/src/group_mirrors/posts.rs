@@ -85,6 +85,36 @@ pub fn leave_with_copies(
     Ok(())
 }
 
+/// Shows a post again that only a mirror has removed, if this node is a member of the post's own group and not of that mirror.
+/// The stored row stays the same on all nodes.
+pub fn ignore_removals_of_mirrors(
+    store: &Store,
+    row: &mut PostRow,
+    is_member: impl Fn(&GroupId) -> bool,
+) -> Result<(), StoreError> {
+    if !matches!(row.gone, Some(Gone::Removed(_))) {
+        return Ok(());
+    }
+    let (mut deciding, mut is_in_source) = (Vec::new(), false);
+    for group in &row.groups {
+        let prefix = rows::copied_post_prefix(&row.video, &row.id, group);
+        let is_copy = !store.scan(&COPIED_POSTS, &prefix, None, 1)?.is_empty();
+        is_in_source |= !is_copy && is_member(group);
+        if !is_copy || is_member(group) {
+            deciding.push(*group);
+        }
+    }
+    if is_in_source && deciding.len() < row.groups.len() {
+        let without_mirrors = PostRow { groups: deciding, ..row.clone() };
+        row.gone = comments::why_gone(store, &Batch::default(), &without_mirrors)?;
+        // Otherwise a viewer who sees only the mirror would read the post.
+        if row.gone.is_none() {
+            row.groups = without_mirrors.groups;
+        }
+    }
+    Ok(())
+}
+
 /// Records which stored entry of a group has a post, so that mirrors of the group can copy it.
 pub(super) fn note_entry(group: &GroupId, post: &UserPost, entry_key: &[u8], batch: &mut Batch) {
     if let Some((video, id)) = subject(post) {
@@ -155,4 +185,47 @@ fn said_entry(blocks: EntryBlocks) -> Option<EntryBlocks> {
 
 pub(crate) fn post_row(store: &Store, post: &Cid) -> Result<Option<PostRow>, StoreError> {
     store.get(&POST_KEYS, &post.to_bytes())?.map_or(Ok(None), |Block(key)| store.get(&POSTS, &key))
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{Codec, NodeKey, Timestamp};
+    use horahora_storage::tables::{ERASED, erased_key};
+
+    use super::*;
+
+    #[test]
+    fn removal_by_a_mirror_does_not_bind_the_members_of_its_source() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let [source, mirror, post, capture] =
+            ["source", "mirror", "post", "capture"].map(|name| Cid::of(Codec::DagCbor, name.as_bytes()));
+        let (node, gone) = (NodeKey::from_secret(&[1; 32]).node_id(), Gone::Removed("spam".to_owned()));
+        let row = PostRow {
+            id: post,
+            who: node,
+            name: "ada".to_owned(),
+            home: node,
+            at: Timestamp(1),
+            video: "niconico:sm9".parse().unwrap(),
+            what: PostContent::Comment { text: "first".to_owned(), reply_to: None },
+            groups: vec![source, mirror],
+            gone: Some(gone.clone()),
+        };
+        let copied = CopiedPost { post, group: mirror, capture, is_gone: false };
+        store.put(&COPIED_POSTS, &rows::copied_post_key(&row.video, &post, &mirror, &node), &copied).unwrap();
+        let remove =
+            |group: GroupId| store.put(&ERASED, &erased_key(&post, &group.to_bytes()), &gone).unwrap();
+        let is_shown_in = |joined: &[GroupId]| {
+            let mut read = row.clone();
+            ignore_removals_of_mirrors(&store, &mut read, |group| joined.contains(group)).unwrap();
+            read.gone.is_none()
+        };
+
+        remove(mirror);
+        assert!(is_shown_in(&[source]));
+        assert!(!is_shown_in(&[mirror]) && !is_shown_in(&[source, mirror]) && !is_shown_in(&[]));
+        remove(source);
+        assert!(!is_shown_in(&[source]));
+    }
 }

@@ -263,8 +263,13 @@ pub(super) fn copied_posts_prefix(video: &VideoId) -> Vec<u8> {
     [b"s".as_slice(), video.as_str().as_bytes(), &[0]].concat()
 }
 
+/// The key of the writer follows.
+pub(super) fn copied_post_prefix(video: &VideoId, post: &Cid, group: &GroupId) -> Vec<u8> {
+    key(&copied_posts_prefix(video), &[post, group])
+}
+
 pub(super) fn copied_post_key(video: &VideoId, post: &Cid, group: &GroupId, writer: &NodeId) -> Vec<u8> {
-    [key(&copied_posts_prefix(video), &[post, group]).as_slice(), writer.public_key()].concat()
+    [copied_post_prefix(video, post, group).as_slice(), writer.public_key()].concat()
 }
 
 #[must_use]
