@@ -477,6 +477,30 @@ async fn hold_of_a_new_admin_counts_when_it_arrives_before_the_appointment() {
     absent.restart().await.unwrap();
     let is_shown = async || Ok(Browser::visitor(&absent).get(TAGGED).await.status().is_success());
     absent.until("the new admin's entry shows the copy", is_shown).await.unwrap();
+
+    // An admin that is offline from before a hide until after its lift ends the hold too.
+    let mut late = home_node(&fixture, "late").await;
+    join(&late, &deputy, "Mirror").await;
+    deputy
+        .cli_json(&["group", "role", &late.id().await.unwrap(), "admin", "--group", "Mirror"])
+        .await
+        .unwrap();
+    let is_admin = async || Ok(late.group("Mirror").await?["role"] == "admin");
+    late.until("the appointment has arrived", is_admin).await.unwrap();
+    late.stop().await.unwrap();
+    decide("hide").await;
+    let is_hidden = async || Ok(Browser::visitor(&absent).get(TAGGED).await.status().is_client_error());
+    absent.until("the copy is hidden again", is_hidden).await.unwrap();
+    // The rounds that count a later video give the deputy time to write the hold.
+    import(&source, "Source", &[("sm4", "Last", &[])]).await;
+    until_mirrored(&deputy, "Mirror", 3).await;
+    until_mirrored(&absent, "Mirror", 3).await;
+    deputy.stop().await.unwrap();
+    decide("lift").await;
+    late.restart().await.unwrap();
+    late.post("/api/v1/nodes", &json!({ "address": absent.address().await.unwrap() })).await.unwrap();
+    let is_shown = async || Ok(Browser::visitor(&absent).get(TAGGED).await.status().is_success());
+    absent.until("the late admin's entry shows the copy", is_shown).await.unwrap();
 }
 
 #[tokio::test]

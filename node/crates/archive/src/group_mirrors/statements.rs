@@ -12,7 +12,7 @@ use horahora_ledger::{
         self, index, posts,
         rows::{self, HOLDS, OBJECTED, OFFERS, Topic},
         rules::{Fate, allowed_since, hides},
-        selection::{is_held, is_objected},
+        selection::{is_held, is_objected, lifted_at},
     },
     source_rules::{may_withhold, withheld_capture},
 };
@@ -125,7 +125,8 @@ fn due_posts(
 }
 
 /// The holds to write, and the changes that this node has seen. Only these are written, and only by an admin or the maker of the
-/// copy. Members with different entries would otherwise correct each other for ever.
+/// copy. Members with different entries would otherwise correct each other for ever. A lift that is later than the hold counts as
+/// such a change, also if this node has missed the hide.
 fn holds(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<Statements, StoreError> {
     let mut due = Statements::default();
     each_copy(&deps.catalogue, scope, |copy, row| {
@@ -145,13 +146,16 @@ fn holds(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<Statements,
         {
             due.observed.push((capture, is_held));
         }
-        if is_held != was_held {
-            let may_write =
-                row.by.is_none() || deps.catalogue.groups().role(&copy.group) == Some(Role::Admin);
-            let stated = deps.store.get(&HOLDS, &rows::hold_key(&copy.group, &capture))?;
-            if may_write && stated.is_some_and(|hold| hold.is_held) != is_held {
-                due.holds.entry((copy.group, is_held)).or_default().push(capture);
-            }
+        if row.by.is_some() && deps.catalogue.groups().role(&copy.group) != Some(Role::Admin) {
+            return Ok(());
+        }
+        let stated = deps.store.get(&HOLDS, &rows::hold_key(&copy.group, &capture))?;
+        let held_since = stated.filter(|hold| hold.is_held).map(|hold| hold.at);
+        if held_since.is_some() != is_held
+            && (is_held != was_held
+                || (is_objected == Some(false) && lifted_at(&deps.catalogue, &video, &terms)? > held_since))
+        {
+            due.holds.entry((copy.group, is_held)).or_default().push(capture);
         }
         Ok(())
     })?;

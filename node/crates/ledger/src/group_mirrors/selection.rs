@@ -4,6 +4,7 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp,
     group::GroupId,
     group_mirror::{Original, Terms},
+    moderation::{Action, Target},
 };
 use horahora_storage::{
     db::{Batch, StoreError},
@@ -18,6 +19,7 @@ use super::{
 use crate::{
     catalogue::Catalogue,
     donations,
+    group_measures::wider_targets,
     objections::{Objection, objection, objection_for_mirrors},
     source_rules::refusal,
     withdrawals::{GroupWithdrawals, Withdrawn},
@@ -134,6 +136,21 @@ pub fn is_objected(
     }
     let is_held = is_held(catalogue, &terms.source, &terms.copied)?;
     Ok(Some(is_held || objection_for_mirrors(catalogue, &terms.source, video)?.is_some()))
+}
+
+/// The latest time at which the source of a mirrored capture has lifted a measure against its video, or a hold of its own.
+pub fn lifted_at(
+    catalogue: &Catalogue,
+    video: &VideoRow,
+    terms: &Terms,
+) -> Result<Option<Timestamp>, StoreError> {
+    let hold = catalogue.store.get(&HOLDS, &rows::hold_key(&terms.source, &terms.copied))?;
+    let maker = catalogue.captures.maker(&terms.copied)?;
+    let measures = wider_targets(video, maker)
+        .chain([Target::Video(video.id.clone())])
+        .filter_map(|target| catalogue.measures().admins().against(&target).remove(&terms.source));
+    let lifts = measures.filter(|one| one.measure.action == Action::Lift).map(|one| one.measure.at);
+    Ok(lifts.chain(hold.filter(|hold| !hold.is_held).map(|hold| hold.at)).max())
 }
 
 /// Whether a group hides a capture because of its own source.
