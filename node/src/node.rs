@@ -436,6 +436,7 @@ async fn run_until_exit(
     state.memberships.volunteering.start();
     state.notifier.start(tasks);
     horahora_web_services::services::daily_message::start(&state, tasks);
+    horahora_web_services::services::encrypted_copies::start(&state, tasks);
     state.text_reader.start(tasks);
     state.rating_reader.start(tasks);
     state.wanted.start(tasks, &state.notifier);

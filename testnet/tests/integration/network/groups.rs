@@ -168,6 +168,15 @@ async fn ticket_is_redeemed_when_its_issuer_is_online_again() {
     b.restart().await.unwrap();
     a.restart().await.unwrap();
     until_roles(&b, "Keepers", &[("ada", "admin"), ("bob", "member")]).await;
+    let enabled = async || b.get_as_admin("/api/v1/encrypted-copies").await.unwrap()["enabled"].take();
+    assert!(enabled().await.is_null(), "a public group leaves encrypted copies undecided");
+
+    a.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
+    let private = a.cli_json(&["invite", "--group", "Friends"]).await.unwrap()["ticket"].take();
+    a.stop().await.unwrap();
+    assert_eq!(b.post("/api/v1/groups/join", &json!({ "ticket": private })).await.unwrap().status(), 202);
+    a.restart().await.unwrap();
+    b.until("a private group turns encrypted copies on", async || Ok(enabled().await == true)).await.unwrap();
 }
 
 #[tokio::test]

@@ -12,13 +12,18 @@ use horahora_protocol::{
     NodeId, VideoId,
     group::{GroupId, Role},
 };
-use horahora_system::{boxed, tasks::spawn_blocking};
+use horahora_storage::db::Table;
+use horahora_system::{
+    boxed,
+    tasks::{Tasks, spawn_blocking},
+};
 use horahora_user_actions::{
     config::Config,
     services::{names::Names, visibility::VisibleVideo},
 };
 use horahora_web::{Lang, Text, scope, tr};
 use serde::{Deserialize, Serialize};
+use tokio::sync::broadcast::error::RecvError;
 use utoipa::ToSchema;
 
 use crate::{
@@ -29,7 +34,7 @@ use crate::{
         memberships::{Memberships, TicketPreview},
         settings::Settings,
     },
-    state::NodeParts,
+    state::{AppState, NodeParts},
 };
 
 mod restore;
@@ -44,6 +49,42 @@ pub use status::{
 const SETTING: &str = "encrypted_copies";
 /// A mistaken clean-up rule can delete thousands of videos.
 const MAX_LISTED_DELETIONS: usize = 200;
+/// The consents that came with tickets whose group is not known yet, under [`PENDING_PREFIX`] and the group.
+const PENDING: Table<PendingConsent> = Table::named("meta");
+const PENDING_PREFIX: &[u8] = b"pending_encrypted_consent/";
+
+#[derive(Debug, Serialize, Deserialize)]
+struct PendingConsent {
+    group: GroupId,
+    /// The setting at the time of the consent. A later choice outranks the consent.
+    setting: Option<bool>,
+}
+
+impl PendingConsent {
+    fn turns_on(&self, is_public: bool, current: Option<bool>) -> bool {
+        !is_public && current == self.setting
+    }
+}
+
+/// Starts applying the consents of joins that complete later.
+pub fn start(state: &AppState, tasks: &Tasks) {
+    let service = state.encrypted_copies.clone();
+    let mut events = service.catalogue.events.subscribe();
+    tasks.spawn("encrypted-consents", async move {
+        loop {
+            if let Err(error) = service.apply_pending_consents() {
+                tracing::warn!("could not turn on encrypted copies after a join: {}", error.page_text());
+            }
+            loop {
+                match events.recv().await {
+                    Ok(Event::Nodes) | Err(RecvError::Lagged(_)) => break,
+                    Ok(_) => {}
+                    Err(RecvError::Closed) => return,
+                }
+            }
+        }
+    });
+}
 
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -172,9 +213,12 @@ impl EncryptedCopies {
     /// Applies the choice that came with joining. A read-only `config.toml` must not fail a join that has happened.
     pub fn agree_by_joining(&self, ticket: &str, named: Option<bool>) {
         let invite = membership::read_ticket(ticket).ok().and_then(|(_, ticket)| ticket.invite().ok());
-        let is_private_membership =
-            invite.is_some_and(|invite| invite.role >= Role::Member && !self.is_public(&invite.group));
-        if let Err(error) = self.agree(named, is_private_membership) {
+        let group = invite.filter(|invite| invite.role >= Role::Member).map(|invite| invite.group);
+        let saved = match group {
+            Some(group) => self.agree_as_member(group, named),
+            None => self.agree(named, false),
+        };
+        if let Err(error) = saved {
             tracing::warn!("could not save the choice about encrypted copies: {}", error.page_text());
         }
     }
@@ -269,6 +313,34 @@ impl EncryptedCopies {
         new_value(named, current, is_private_membership).map_or(Ok(()), |is_on| self.set(is_on))
     }
 
+    /// A ticket does not show whether its group is private, so the consent waits until the group is known.
+    fn agree_as_member(&self, group: GroupId, named: Option<bool>) -> Result<(), ApiError> {
+        let store = &self.catalogue.store;
+        let key = [PENDING_PREFIX, group.to_bytes().as_slice()].concat();
+        let setting = self.config.settings.now().encrypted_copies.choice;
+        if self.catalogue.groups().get(&group).is_none() && new_value(named, setting, true) == Some(true) {
+            store.put(&PENDING, &key, &PendingConsent { group, setting })?;
+            // The join may have completed meanwhile.
+            return self.apply_pending_consents();
+        }
+        store.remove(&PENDING, &key)?;
+        self.agree(named, !self.is_public(&group))
+    }
+
+    fn apply_pending_consents(&self) -> Result<(), ApiError> {
+        let (store, groups) = (&self.catalogue.store, self.catalogue.groups());
+        for (key, consent) in store.scan(&PENDING, PENDING_PREFIX, None, usize::MAX)? {
+            let Some(view) = groups.get(&consent.group).filter(|view| groups.takes_part(view)) else {
+                continue;
+            };
+            store.remove(&PENDING, &key)?;
+            if consent.turns_on(view.group.public, self.config.settings.now().encrypted_copies.choice) {
+                self.set(true)?;
+            }
+        }
+        Ok(())
+    }
+
     fn set(&self, is_on: bool) -> Result<(), ApiError> {
         self.settings.set(&BTreeMap::from([(SETTING.to_owned(), is_on.to_string())])).map(drop)
     }
@@ -315,6 +387,14 @@ fn not_deleted() -> ApiError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_late_join_turns_copies_on_only_for_a_private_group_and_without_a_later_choice() {
+        let group = horahora_protocol::Cid::of(horahora_protocol::Codec::DagCbor, b"group");
+        let consent = PendingConsent { group, setting: None };
+        assert!(consent.turns_on(false, None));
+        assert!(!consent.turns_on(true, None) && !consent.turns_on(false, Some(false)));
+    }
 
     #[test]
     fn a_private_membership_turns_copies_on_unless_somebody_declines() {
