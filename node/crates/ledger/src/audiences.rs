@@ -36,6 +36,10 @@ pub struct Facts {
     /// Whether its audience is known to be a person's choice. Releases also shared personal videos through their defaults.
     #[serde(default)]
     pub is_settled: bool,
+    /// Whether [`Choice::Private`] comes only from imports that named no audience. The mark then protects the household's files
+    /// like any other, but not the captures that groups get from elsewhere.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub marks_only_files: bool,
 }
 
 /// An action that grants a video to a group, or ends that.
@@ -95,7 +99,15 @@ impl Facts {
     /// Marks the video private. The grants that are not in effect yet end, so that no later action revives them.
     pub fn mark_private(&mut self, published: &[GroupId]) {
         self.choice = Choice::Private;
+        self.marks_only_files = false;
         self.actions.retain(|(group, action)| !action.is_grant() || published.contains(group));
+    }
+
+    /// Marks the household's files private. A user's narrower decision about the whole video stays.
+    pub fn mark_files_private(&mut self, published: &[GroupId]) {
+        let is_undecided = self.marks_only_files || matches!(self.choice, Choice::None | Choice::Shared);
+        self.mark_private(published);
+        self.marks_only_files = is_undecided;
     }
 
     /// Adds a user's narrower decision that was unknown when imports and requests granted the video. A take-back needs a verified
@@ -112,8 +124,11 @@ impl Facts {
                 *action = Action::Withdrawal;
             }
         }
-        if self.choice != Choice::Private && matches!(decided.choice, Choice::Private | Choice::Unpublished) {
-            self.choice = decided.choice;
+        if matches!(decided.choice, Choice::Private | Choice::Unpublished) {
+            self.marks_only_files &= decided.marks_only_files;
+            if self.choice != Choice::Private {
+                self.choice = decided.choice;
+            }
         }
         self.is_personal |= decided.is_personal;
         self.limit = self.limit.max(decided.limit);
@@ -122,8 +137,10 @@ impl Facts {
     /// Whether a capture of the video may be published in a group.
     #[must_use]
     pub fn allows(&self, group: &GroupId, standing: Publication) -> bool {
-        standing.is_published
-            || (self.is_granted(group) && !standing.is_withdrawn && self.choice != Choice::Private)
+        // While a video is marked, a request is granted only for a download.
+        let is_download = self.marks_only_files && self.action_for(group) == Some(Action::Request);
+        let is_marked = self.choice == Choice::Private && !is_download;
+        standing.is_published || (self.is_granted(group) && !standing.is_withdrawn && !is_marked)
     }
 
     /// The action for a group that the entries do not show yet. Jobs carry out the other grants.
@@ -204,5 +221,5 @@ fn mark_keys(video: &VideoId) -> [Vec<u8>; 2] {
 }
 
 fn marked(facts: Facts) -> Facts {
-    Facts { is_personal: true, choice: Choice::Private, ..facts }
+    Facts { is_personal: true, choice: Choice::Private, marks_only_files: false, ..facts }
 }

@@ -270,3 +270,19 @@ async fn a_lost_video_stays_missing_although_the_household_has_a_file_of_it() {
     until_video(&admin, "the household has its file", |video| captures(video) == 2).await;
     assert!(is_lost().await);
 }
+
+#[tokio::test]
+async fn a_group_gets_a_donation_but_not_the_file_of_the_household() {
+    let fixture = fixture().await.unwrap();
+    let ([admin, member], group) = group_with_missing_video(&fixture).await;
+    let home = tempfile::tempdir().unwrap();
+    write_audio_folder(home.path(), &[("sm9", "Kettle from an old disk", &[])]).await;
+    admin.cli_json(&["import", home.path().to_str().unwrap()]).await.unwrap();
+    until_video(&admin, "the household has its file", |video| video["manifest"].is_string()).await;
+
+    let ada = Browser::invited(&admin, "ada", "viewer").await;
+    let bytes = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
+    accept(&admin, &offer(&ada, &group, "Ada", &bytes).await).await;
+    until_video(&member, "the donation is shown", |video| video["donor"] == "Ada").await;
+    assert_eq!(captures(&member.get_as_admin(VIDEO).await.unwrap()), 1);
+}

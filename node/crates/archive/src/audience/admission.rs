@@ -130,7 +130,15 @@ impl Admissions<'_> {
             && (file.choice.is_named || !is_version)
             && self.can_narrow(file)?
         {
-            records.mark_private(file.video, tx)?;
+            // Groups can get a video of a site from elsewhere, and a default does not decide about that.
+            if !file.choice.is_named
+                && file.choice.audience == FileAudience::Household
+                && has_public_original(file.video, file.url)
+            {
+                records.mark_files_private(file.video, tx)?;
+            } else {
+                records.mark_private(file.video, tx)?;
+            }
         } else if is_new {
             // From now on, only sharing widens its audience.
             records.begin(file.video, tx)?;

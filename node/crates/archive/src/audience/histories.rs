@@ -27,6 +27,8 @@ enum Step {
         is_only_me: bool,
         crashes: bool,
     },
+    /// An import that names no audience adds a file of the video for the household.
+    ImportFile,
     /// A late job, a restore or a new feature tries to publish the video.
     Attempt(usize),
     Worker,
@@ -47,6 +49,8 @@ struct Notes {
     /// The groups that an action has named since the last narrowing.
     named: BTreeSet<usize>,
     is_private: bool,
+    /// Whether the household has a file that no action has shared.
+    has_private_file: bool,
     /// The groups from which the user has withdrawn the video.
     left: BTreeSet<usize>,
 }
@@ -59,7 +63,7 @@ impl Step {
     fn draw(chance: &mut Rng) -> Self {
         let group = chance.usize(..TARGETS.len());
         let personal = chance.bool();
-        match chance.u8(..16) {
+        match chance.u8(..17) {
             0 => Self::Share(group, Consent::Named),
             1 | 2 => Self::Share(group, Consent::Many(Confirmed { personal, marked_private: chance.bool() })),
             3 | 4 => Self::Share(group, Consent::List),
@@ -67,6 +71,7 @@ impl Step {
             7 | 8 => Self::MakePrivate { is_only_me: chance.bool(), crashes: chance.bool() },
             9..=12 => Self::Attempt(group),
             13 | 14 => Self::Worker,
+            15 => Self::ImportFile,
             _ => Self::LoseRecord,
         }
     }
@@ -101,13 +106,22 @@ impl Video {
                 }
             }
             Step::Request { group, is_download } => {
-                if rules::serves_request(self.protection(), is_download, self.is_public())
+                let protection = if is_download {
+                    rules::protection_without_files(&self.facts, self.is_public(), self.is_only_me)
+                } else {
+                    self.protection()
+                };
+                if rules::serves_request(protection, is_download, self.is_public())
                     && !self.groups[group].is_withdrawn
                 {
                     self.facts.record(id(group), Action::Request);
                 }
             }
             Step::MakePrivate { is_only_me, crashes } => self.make_private(is_only_me, crashes),
+            Step::ImportFile => {
+                let published = Vec::from_iter(self.published().into_iter().map(id));
+                self.facts.mark_files_private(&published);
+            }
             Step::Attempt(group) => {
                 self.groups[group].is_published |= self.facts.allows(&id(group), self.groups[group]);
             }
@@ -141,24 +155,28 @@ impl Video {
 impl Notes {
     /// Notes a step that the video is about to take.
     fn note(&mut self, step: Step, video: &Video) {
-        let is_open = !video.facts.is_personal || (video.is_public() && !self.is_private);
+        let is_marked = self.is_private || self.has_private_file;
+        let is_open = !video.facts.is_personal || (video.is_public() && !is_marked);
         let group = match step {
             Step::Share(group, Consent::Named) => group,
             Step::Share(group, Consent::Many(confirmed)) if !video.is_only_me => {
-                if (self.is_private && !confirmed.marked_private) || !(is_open || confirmed.personal) {
+                if (is_marked && !confirmed.marked_private) || !(is_open || confirmed.personal) {
                     return;
                 }
                 group
             }
-            Step::Share(group, Consent::List)
-                if is_open && !self.is_private && !self.left.contains(&group) =>
-            {
+            Step::Share(group, Consent::List) if is_open && !is_marked && !self.left.contains(&group) => {
                 group
             }
             Step::Request { group, is_download }
-                if (is_download || video.is_public()) && !self.is_private && !self.left.contains(&group) =>
+                if (is_download || (video.is_public() && !is_marked)) && self.may_download_for(group) =>
             {
-                group
+                self.named.insert(group);
+                return;
+            }
+            Step::ImportFile => {
+                self.has_private_file = true;
+                return;
             }
             Step::MakePrivate { .. } => {
                 let stays = |group: &usize| TARGETS[*group] == Target::Private && !video.facts.is_personal;
@@ -169,9 +187,13 @@ impl Notes {
             }
             _ => return,
         };
-        self.is_private = false;
+        (self.is_private, self.has_private_file) = (false, false);
         self.left.remove(&group);
         self.named.insert(group);
+    }
+
+    fn may_download_for(&self, group: usize) -> bool {
+        !self.is_private && !self.left.contains(&group)
     }
 }
 
@@ -200,6 +222,16 @@ fn only_a_step_that_names_a_group_gives_it_a_video_and_only_a_recorded_one_remov
                 before.difference(&after).all(|group| notes.left.contains(group)),
                 "seed {seed}: {steps:?}"
             );
+            assert!(
+                !notes.has_private_file || video.protection() >= Protection::MarkedPrivate,
+                "the household's file is unprotected, seed {seed}: {steps:?}"
+            );
+            if let Step::Request { group, is_download: true } = step {
+                assert!(
+                    !notes.may_download_for(group) || video.facts.allows(&id(group), video.groups[group]),
+                    "a download is withheld, seed {seed}: {steps:?}"
+                );
+            }
             if matches!(step, Step::Worker) {
                 let is_open =
                     |group: usize| video.facts.unfinished(&id(group), video.groups[group]).is_some();

@@ -34,10 +34,23 @@ impl Records<'_> {
 
     /// The care that a video needs.
     pub fn protection(self, video: &VideoId) -> Result<Protection, StoreError> {
+        self.protection_by(video, rules::protection)
+    }
+
+    /// The care that a new download of a video needs, or a capture that a group has. Never use it for the household's files.
+    pub fn protection_without_files(self, video: &VideoId) -> Result<Protection, StoreError> {
+        self.protection_by(video, rules::protection_without_files)
+    }
+
+    fn protection_by(
+        self,
+        video: &VideoId,
+        rule: fn(&Facts, bool, bool) -> Protection,
+    ) -> Result<Protection, StoreError> {
         let is_public =
             self.targets(video)?.iter().any(|group| matches!(group, Target::Home | Target::Public));
         let has_sole_viewer = sole_viewers::of(&self.0.catalogue.store, video)?.is_some();
-        Ok(rules::protection(&self.facts(video)?, is_public, has_sole_viewer))
+        Ok(rule(&self.facts(video)?, is_public, has_sole_viewer))
     }
 
     /// Whether [`Records::widen`] would succeed.
@@ -150,6 +163,20 @@ impl Records<'_> {
 
     /// Records that a user wants no further group to get a video.
     pub fn mark_private(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
+        self.mark_by(video, Facts::mark_private, tx)
+    }
+
+    /// Records that a file of a video stays in the household, although no user has decided about the video.
+    pub(super) fn mark_files_private(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
+        self.mark_by(video, Facts::mark_files_private, tx)
+    }
+
+    fn mark_by(
+        self,
+        video: &VideoId,
+        mark: fn(&mut Facts, &[GroupId]),
+        tx: &mut Transaction,
+    ) -> Result<(), StoreError> {
         held::end(&self.0.catalogue.store, video, tx)?;
         // A take-back that fails must be offered again.
         if matches!(questions::of(&self.0.catalogue.store, video)?, Some(questions::Question::Share(_))) {
@@ -157,12 +184,13 @@ impl Records<'_> {
         }
         let row = self.0.catalogue.video(video)?;
         let published = row.map(|row| self.0.groups_of_own_captures(&row)).transpose()?.unwrap_or_default();
-        self.change(video, tx, |facts| facts.mark_private(&published))
+        self.change(video, tx, |facts| mark(facts, &published))
     }
 
     /// Records that a user withdrew a video together with all others.
     pub(crate) fn mark_unpublished(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
         self.change(video, tx, |facts| {
+            facts.marks_only_files = false;
             if facts.choice != Choice::Private {
                 facts.choice = Choice::Unpublished;
             }

@@ -54,6 +54,12 @@ pub(super) fn protection(facts: &Facts, is_public: bool, has_sole_viewer: bool) 
     }
 }
 
+/// The protection of the captures that are not the household's files: new downloads, and those that a group has.
+pub(super) fn protection_without_files(facts: &Facts, is_public: bool, has_sole_viewer: bool) -> Protection {
+    let choice = if facts.marks_only_files { Choice::None } else { facts.choice };
+    protection(&Facts { choice, ..facts.clone() }, is_public, has_sole_viewer)
+}
+
 /// Whether a video may enter a group. `is_withdrawn`: it was taken out of that group before.
 pub(crate) fn may_widen(
     protection: Protection,
@@ -78,6 +84,7 @@ pub(super) fn widen(facts: &mut Facts, before: &[Target], (group, action): (Grou
         facts.choice == Choice::Private && before.iter().all(|group| *group == Target::Local);
     facts.has_moved |= before.iter().any(|group| matches!(group, Target::Local | Target::Home));
     facts.choice = Choice::Shared;
+    facts.marks_only_files = false;
     facts.limit = None;
     facts.record(group, action);
 }

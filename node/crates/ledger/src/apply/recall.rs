@@ -90,7 +90,7 @@ pub fn apply(
                 let facts = audiences::get(store, tx, &row.video)?.unwrap_or_default();
                 audiences::put(
                     &row.video,
-                    &Facts { is_personal: true, choice: Choice::Private, ..facts },
+                    &Facts { is_personal: true, choice: Choice::Private, marks_only_files: false, ..facts },
                     tx,
                 );
             }

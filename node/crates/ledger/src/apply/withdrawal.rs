@@ -122,7 +122,11 @@ fn withdraw_capture(
             && !catalogue.captures.is_mirrored_here(capture)?
             && let Some(facts) = audiences::get(store, tx, &row.video)?
         {
-            audiences::put(&row.video, &Facts { choice: Choice::Private, ..facts }, tx);
+            audiences::put(
+                &row.video,
+                &Facts { choice: Choice::Private, marks_only_files: false, ..facts },
+                tx,
+            );
         }
         leave_local_group(catalogue, &mut row.groups);
     } else {
