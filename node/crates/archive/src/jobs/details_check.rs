@@ -1,19 +1,19 @@
 //! Judges a video again when its details have arrived, before its media are downloaded. Many lists lack tags, creators or lengths.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use horahora_ledger::{
     apply::{admission::demand, requests},
     catalogue::{Transaction, introduce},
 };
-use horahora_protocol::{VideoId, limits, request::RequestStatus};
+use horahora_protocol::{VideoId, request::RequestStatus};
 use horahora_sources::Item;
 use horahora_storage::tables::{Failure, JobKey, JobRow};
-use horahora_system::text::fold;
 
 use super::{
     Deps,
     listed::{ListedVideos, ListingParts},
+    publish::deciding_tags,
     rows::video_row,
 };
 
@@ -75,58 +75,7 @@ impl DetailsCheck {
         if id.site() == "generic" {
             (item.title, item.published) = (None, None);
         }
-        if item.tags.len() > limits::TAGS {
-            let (filtered, approvals) = (self.filtered_tags(id)?, self.deps.catalogue.approvals());
-            move_deciding_tags_forward(&mut item.tags, |tag| {
-                filtered.contains(&fold(tag.trim())) || approvals.is_judged_tag(tag)
-            });
-        }
+        deciding_tags::move_forward(&self.deps, id, &mut item.tags)?;
         Ok(item)
-    }
-
-    /// The folded tags that the requests of a video leave out.
-    fn filtered_tags(&self, id: &VideoId) -> Result<BTreeSet<String>, Failure> {
-        let mut tags = BTreeSet::new();
-        for request in video_row(&self.deps.store, id)?.requests {
-            let Some((_, row)) = requests::find(&self.deps.store, &request)? else { continue };
-            tags.extend(row.filters.without_tags.iter().map(|tag| fold(tag)));
-        }
-        Ok(tags)
-    }
-}
-
-/// Rows and listings have only the first [`limits::TAGS`] tags, and every member must find the deciding ones among them.
-fn move_deciding_tags_forward(tags: &mut [String], is_deciding: impl Fn(&str) -> bool) {
-    if tags.iter().skip(limits::TAGS).any(|tag| is_deciding(tag)) {
-        tags.sort_by_cached_key(|tag| !is_deciding(tag));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn listed_tags(deciding: &[&str]) -> Vec<String> {
-        let mut tags: Vec<_> = (0..2 * limits::TAGS).map(|number| number.to_string()).collect();
-        move_deciding_tags_forward(&mut tags, |tag| deciding.contains(&tag));
-        tags.truncate(limits::TAGS);
-        tags
-    }
-
-    #[test]
-    fn a_deciding_tag_is_listed_from_any_position() {
-        for position in 0..2 * limits::TAGS {
-            let tag = position.to_string();
-            let listed = listed_tags(&[tag.as_str(), "31", "63"]);
-            assert!(
-                [tag.as_str(), "31", "63"].iter().all(|tag| listed.contains(&(*tag).to_owned())),
-                "{listed:?}"
-            );
-        }
-    }
-
-    #[test]
-    fn tags_keep_their_order_if_no_deciding_one_is_cut() {
-        assert_eq!(listed_tags(&["7"]), listed_tags(&[]));
     }
 }

@@ -1,6 +1,8 @@
 //! Publishes captures: stores the manifest as a blob, announces it in the feed, and applies all consequences in one
 //! transaction.
 
+pub(super) mod deciding_tags;
+
 use std::sync::Arc;
 
 use horahora_files::imports::left_out::{END_MISSING, UNPLAYABLE};
@@ -307,7 +309,7 @@ impl Publisher {
         self.deps.blobs.sync().await?;
         row.revisions.push(cid);
         let done = job.clone().done(clock::now());
-        let body = capture_entry(&manifest, cid, &row.rungs);
+        let body = capture_entry(&self.deps, &manifest, cid, &row.rungs)?;
         let summary = ManifestSummary::of(&body);
         let occasion = if row.revisions.len() == 1 { Occasion::of_new(job) } else { Occasion::Update(None) };
         let _groups = self.deps.audience.lock_groups().await;
@@ -439,7 +441,7 @@ impl Publisher {
                 continue;
             }
             let manifest = last_manifest(&self.deps.blobs, &row).await?;
-            let body = capture_entry(&manifest, last, &row.rungs);
+            let body = capture_entry(&self.deps, &manifest, last, &row.rungs)?;
             let summary = ManifestSummary::of(&body);
             let mut written = Ok(());
             let write = |_: Option<&_>, tx: &mut Transaction| {
@@ -486,10 +488,15 @@ fn fault_of(manifest: &Manifest) -> Option<&'static str> {
 }
 
 /// Creates the feed entry for a manifest. `rungs` are all jobs of the capture, some of which are not done yet.
-pub(super) fn capture_entry(manifest: &Manifest, cid: Cid, rungs: &[String]) -> Capture {
+pub(super) fn capture_entry(
+    deps: &Deps,
+    manifest: &Manifest,
+    cid: Cid,
+    rungs: &[String],
+) -> Result<Capture, StoreError> {
     let made = |rung: &String| manifest.renditions.iter().any(|made| made.id == *rung);
     let missing = rungs.iter().filter(|rung| picture(rung).is_some() && !made(rung));
-    Capture {
+    Ok(Capture {
         v: 2,
         capture: manifest.capture,
         video: manifest.video.clone(),
@@ -499,9 +506,9 @@ pub(super) fn capture_entry(manifest: &Manifest, cid: Cid, rungs: &[String]) -> 
         info: manifest.info.as_ref().and_then(first_blob),
         original: first_blobs(manifest),
         manifest: cid,
-        summary: Some(Summary::of(manifest)),
+        summary: Some(deciding_tags::summary(deps, manifest, &cid)?),
         missing: missing.take(limits::RENDITIONS).cloned().collect(),
-    }
+    })
 }
 
 /// Returns the first blob of each original file. Manifests with equal lists have equal originals.

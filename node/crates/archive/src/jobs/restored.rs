@@ -76,7 +76,7 @@ impl RestoredCaptures {
         let Deps { catalogue, feeds, .. } = &*self.deps;
         let group = membership::local_group(feeds).await.map_err(local_io)?;
         let Some(view) = catalogue.groups().get(&group) else { return Ok(()) };
-        let body = Body::Capture(capture_entry(manifest, cid, &[]));
+        let body = Body::Capture(capture_entry(&self.deps, manifest, cid, &[])?);
         let mut applied = Ok(());
         let groups = [group];
         let published = feeds.publish(&groups, body.clone(), |entry, tx| {
