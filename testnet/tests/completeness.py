@@ -171,6 +171,19 @@ def check_bilibili_comments() -> None:
     thread = bilibili({'/x/v2/reply': comments(range(1, 2), rcount=7), '/x/v2/reply/reply': comments(range(2, 9), parent=1)})
     assert len(check(thread, {}).info['comments']) == 8
 
+    def newest_first(query: dict, pages: int = 99) -> dict:
+        """The comments 1,500 to 1 at the times of their numbers. The first is pinned, and every hundredth has a reply."""
+        assert query['sort'] == '0', query
+        numbers = range(1_500, 0, -1)[:pages * 20][int(query['pn']) * 20 - 20:][:20]
+        rows = [{'rpid': number, 'ctime': number, 'rcount': int(number % 100 == 0)} for number in numbers]
+        return {'code': 0, 'data': {'replies': rows, 'top_replies': [{'rpid': 1, 'ctime': 1}], 'page': {'count': 1_515}}}
+
+    routes = {'/x/v2/reply': newest_first, '/x/v2/reply/reply': lambda query: comments([-int(query['root'])], parent=1)}
+    later = check(bilibili(routes, '--comments-until', '1010'), {})
+    assert {comment['id'] for comment in later.info['comments']} == {1, *range(1_001, 1_501), *range(-1_500, -1_000, 100)}
+    assert paths(later).count('/x/v2/reply') == 25
+    check(bilibili({**routes, '/x/v2/reply': lambda query: newest_first(query, 3)}, '--comments-until', '1010'), {'comments': 'login'})
+
 
 def check_bilibili_media() -> None:
     check(bilibili({}, qualities=(80, 32)), {'formats': 'login'})

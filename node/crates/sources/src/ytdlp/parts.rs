@@ -34,8 +34,8 @@ pub struct PartOptions {
     pub is_quick: bool,
     /// Whether a thumbnail is archived, so that only the site's best one is of interest.
     pub has_thumbnail: bool,
-    /// Whether the most liked comments are archived, so that only the newest are of interest.
-    pub has_top_comments: bool,
+    /// Unix time up to which the comments are archived, so that only newer ones are of interest.
+    pub comments_until: Option<u64>,
     /// Unix time up to which the danmaku are archived, so that older ones need no requests.
     pub danmaku_until: Option<u64>,
     /// The driver's record of an interrupted download of older danmaku, as JSON.
@@ -51,7 +51,7 @@ impl PartOptions {
         skipped: Vec::new(),
         is_quick: true,
         has_thumbnail: false,
-        has_top_comments: false,
+        comments_until: None,
         danmaku_until: None,
         danmaku_progress: None,
         danmaku_reader: None,
@@ -81,7 +81,9 @@ impl PartOptions {
         }
         args.extend(self.is_quick.then(|| "--hurry".into()));
         args.extend(self.has_thumbnail.then(|| "--best-thumbnail".into()));
-        args.extend(self.has_top_comments.then(|| "--newest-comments".into()));
+        if let Some(time) = self.comments_until {
+            args.extend(["--comments-until".into(), time.to_string().into()]);
+        }
         if let Some(time) = self.danmaku_until {
             args.extend(["--danmaku-until".into(), time.to_string().into()]);
         }
@@ -104,7 +106,7 @@ impl PartOptions {
     }
 
     pub(super) fn comment_limits(&self) -> &'static str {
-        if self.has_top_comments { NEWEST_COMMENTS } else { TOP_COMMENTS }
+        if self.comments_until.is_some() { NEWEST_COMMENTS } else { TOP_COMMENTS }
     }
 }
 

@@ -74,13 +74,14 @@ impl Archived {
             (Part::Chat, is_done(Part::Chat) || !chat.is_empty()),
         ];
         skipped.extend(skips.into_iter().filter(|(_, skips)| *skips).map(|(part, _)| (part, None)));
-        let comments = self.info["comments"].as_array().map_or(0, Vec::len);
-        let has_top_comments = comments >= MANY_COMMENTS && !self.can_gain(Part::Comments);
+        let comments: &[Value] = self.info["comments"].as_array().map(Vec::as_slice).unwrap_or_default();
+        let newest = comments.iter().filter_map(|comment| comment["timestamp"].as_u64()).max();
+        let has_older = comments.len() >= MANY_COMMENTS && !self.can_gain(Part::Comments);
         PartOptions {
             skipped,
             is_quick: false,
             has_thumbnail: self.manifest.thumbnail.is_some(),
-            has_top_comments,
+            comments_until: has_older.then_some(newest.unwrap_or(0)),
             danmaku_until: self.info[DANMAKU_UNTIL].as_u64().filter(|_| !danmaku.is_empty()),
             danmaku_progress: self
                 .info

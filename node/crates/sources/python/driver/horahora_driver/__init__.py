@@ -11,7 +11,7 @@ Own options:
 --skip-part PART[:LANGUAGE]                does not download this part
 --hurry                                    leaves out parts that take many requests
 --best-thumbnail                           takes no smaller thumbnail after a failure
---newest-comments                          the node has the older comments
+--comments-until TIME                      the node has the comments up to this Unix time
 --danmaku-until TIME                       the node has the danmaku up to this Unix time
 --danmaku-progress JSON                    continues with older danmaku; JSON is `danmaku_progress` of the last info.json
 --danmaku-reader NUMBER                    `danmaku_reader` of the last info.json

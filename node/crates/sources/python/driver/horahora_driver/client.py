@@ -98,7 +98,7 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
     @functools.cached_property
     def gaps(self) -> Gaps:
         order = self.order
-        return Gaps(order.wants, failure_of_part, max_height_of(self.params), order.hurry, order.newest_comments, order.danmaku_until,
+        return Gaps(order.wants, failure_of_part, max_height_of(self.params), order.hurry, order.comments_until, order.danmaku_until,
                     order.danmaku_reader, History.read(order.danmaku_progress))
 
     def choose_part(self, bvid: str, parts: list[Info], linked: Info | None) -> tuple[Info | None, str | None]:

@@ -52,7 +52,8 @@ class Gaps:
     describe: Callable[[Exception], dict[str, str]]
     max_height: float | None
     is_quick: bool
-    wants_newest_comments: bool
+    # The time up to which the node has the comments, or 0.
+    comments_until: int
     # The time up to which the node has all danmaku, or 0.
     danmaku_until: int
     # The version of the plugin's rules by which that time was found.

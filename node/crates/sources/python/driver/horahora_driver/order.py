@@ -12,7 +12,7 @@ class Order:
     skipped_parts: set[str] = dataclasses.field(default_factory=set)
     hurry: bool = False
     best_thumbnail: bool = False
-    newest_comments: bool = False
+    comments_until: int = 0
     danmaku_until: int = 0
     danmaku_progress: str = ''
     danmaku_reader: int = 0
@@ -32,8 +32,8 @@ class Order:
                     order.hurry = True
                 case '--best-thumbnail':
                     order.best_thumbnail = True
-                case '--newest-comments':
-                    order.newest_comments = True
+                case '--comments-until':
+                    order.comments_until = int(rest.pop(0))
                 case '--danmaku-until':
                     order.danmaku_until = int(rest.pop(0))
                 case '--danmaku-progress':

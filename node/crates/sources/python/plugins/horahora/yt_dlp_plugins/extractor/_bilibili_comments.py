@@ -12,7 +12,6 @@ from ._bilibili_api import ApiError, call, has_account
 CLOSED = (12002, 12061)
 TOO_DEEP = -400
 PAGE_SIZE = 20
-NEWEST_PAGES = 10
 MAX_REPLY_REQUESTS = 100
 BY_TIME, BY_POPULARITY = 0, 2
 
@@ -23,15 +22,15 @@ class Comments:
         self.seen: set[object] = set()
         # The number of replies by comment, where the list shows only some of them.
         self.threads: dict[int, int] = {}
+        self.has_reached_archived = False
 
     def read(self) -> Iterator[dict[str, Any]]:
-        """All comments that the site gives. Records a gap if there are more."""
+        """All comments that the site gives, back to the archived ones. Records a gap if there are more."""
         try:
-            if self.gaps.wants_newest_comments:
-                yield from self._top_level(BY_TIME, iter(range(1, NEWEST_PAGES + 1)))
-                return
-            yield from self._top_level(BY_POPULARITY, itertools.count(1))
+            yield from self._top_level()
             yield from self._replies()
+            if self.has_reached_archived:
+                return
             # Guests get only the start of a long list. An account has seen all comments that still exist.
             if 'comments' not in self.gaps.parts and self.gaps.is_short(len(self.seen), self.announced) and not has_account(self.ie):
                 self._add_gap('login')
@@ -50,17 +49,25 @@ class Comments:
         self.seen.update(found)
         return list(found.values())
 
-    def _top_level(self, order: int, pages: Iterator[int]) -> Iterator[dict[str, Any]]:
-        for page in pages:
+    def _is_archived(self, row: dict[str, Any]) -> bool:
+        return bool(0 < (row.get('ctime') or 0) < self.gaps.comments_until)
+
+    def _top_level(self) -> Iterator[dict[str, Any]]:
+        order = BY_TIME if self.gaps.comments_until else BY_POPULARITY
+        for page in itertools.count(1):
             data = call(self.ie, '/x/v2/reply', pn=page, oid=self.aid, type=1, sort=order)
             if page == 1:
                 self.announced = max(traverse_obj(data, ('page', ('count', 'acount'), {int})), default=0) or self.announced
             # A pinned comment is not among the others.
             rows = traverse_obj(data, ((('upper', 'top'), ('top_replies', ...), ('replies', ...)), {dict}))
-            self.threads.update({row['rpid']: row['rcount'] for row in rows if (row.get('rcount') or 0) > len(row.get('replies') or ())})
+            self.threads.update({row['rpid']: row['rcount'] for row in rows
+                                 if (row.get('rcount') or 0) > len(row.get('replies') or ()) and not self._is_archived(row)})
             if not (new := self._new(rows)):
                 return
             yield from new
+            if data.get('replies') and self._is_archived(rows[-1]):
+                self.has_reached_archived = True
+                return
 
     def _replies(self) -> Iterator[dict[str, Any]]:
         requests = 0
