@@ -32,7 +32,7 @@ def replace(site: str, old: str, new: str) -> None:
 def niconico() -> canned.Result:
     pages = functools.partial(canned.niconico_page, 250, range(1, 251))
     result = canned.fetch(PLUGINS, canned.NICONICO_URL, canned.niconico_routes(250, pages, isPrivate=True), has_account=True)
-    assert result.info['availability'] == 'private' or len(result.missing) == 2
+    assert result.info['availability'] == 'private'
     return result
 
 

@@ -26,6 +26,7 @@ from .originals import (
     PREVIEWS,
     max_height_of,
     remove_substitutes,
+    watch_niconico,
     watch_previews,
     watch_youtube,
 )
@@ -166,6 +167,8 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
             extractor.RetryManager = functools.partial(self.watched_retries, extractor.RetryManager)
             if ie_key in PREVIEWS:
                 watch_previews(self, extractor, PREVIEWS[ie_key])
+            if ie_key == 'Niconico':
+                watch_niconico(extractor)
             if ie_key == 'Youtube':
                 watch_youtube(self, extractor)
         return extractor

@@ -103,6 +103,30 @@ def watch_previews(ydl: 'Paced', extractor: InfoExtractor, is_preview: Callable[
     extractor._parse_json = read_json
 
 
+def watch_niconico(extractor: InfoExtractor) -> None:
+    """Marks a hidden video as private. yt-dlp calls every video public that needs no payment, also one that only its owner gets.
+    This is no plugin, because yt-dlp goes on without a plugin whose import fails."""
+    parse, extract = extractor._parse_json, extractor.extract
+    is_hidden = False
+
+    def read_json(*args: object, **kwargs: object) -> object:
+        nonlocal is_hidden
+        data = parse(*args, **kwargs)
+        is_hidden |= bool(utils.traverse_obj(data, ('data', 'video', 'isPrivate', {bool})))
+        return data
+
+    def extract_with_availability(url: str) -> Info | None:
+        nonlocal is_hidden
+        is_hidden = False
+        info: Info | None = extract(url)
+        # A later yt-dlp may rename the property.
+        if info and is_hidden and getattr(extractor, 'is_logged_in', True):
+            info['availability'] = 'private'
+        return info
+
+    extractor._parse_json, extractor.extract = read_json, extract_with_availability
+
+
 def max_height_of(options: Info) -> float | None:
     """The limit for the resolution in yt-dlp's option `-S res:HEIGHT`."""
     return next((number(field[4:]) for field in options.get('format_sort') or () if field.startswith('res:')), None)

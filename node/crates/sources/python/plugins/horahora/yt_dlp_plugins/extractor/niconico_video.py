@@ -148,13 +148,6 @@ class HorahoraNiconicoIE(NiconicoIE, plugin_name='horahora'):  # type: ignore[ca
     # Responses in other languages have had other tags and comments, or none.
     _HEADERS = HEADERS
     _newest = 0
-    _is_hidden = False
-
-    def _download_json(self, *args: Any, **kwargs: Any) -> Any:
-        # Who may see the video must not depend on the name of a private method.
-        response = super()._download_json(*args, **kwargs)
-        self._is_hidden |= bool(self.is_logged_in and traverse_obj(response, ('data', 'video', 'isPrivate', {bool})))
-        return response
 
     def _extract_formats(self, api_data: dict[str, Any], *args: Any, **kwargs: Any) -> list[dict[str, Any]] | None:
         formats: list[dict[str, Any]] | None = super()._extract_formats(api_data, *args, **kwargs)
@@ -171,9 +164,5 @@ class HorahoraNiconicoIE(NiconicoIE, plugin_name='horahora'):  # type: ignore[ca
         return response
 
     def _real_extract(self, url: str) -> dict[str, Any]:
-        self._is_hidden = False
         info = super()._real_extract(url)
-        # yt-dlp calls every video public that needs no payment, also one that only its owner gets.
-        if self._is_hidden:
-            info['availability'] = 'private'
         return {**info, **self._downloader.gaps.danmaku_fields(self._newest)}
