@@ -3,13 +3,19 @@
 //! Known videos alone do not show that the rest of a list is known: a check or an interrupted listing may have found them, and
 //! left a gap behind them.
 
-use horahora_ledger::apply::requests::{FULL_PASS, list_job};
+use horahora_ledger::apply::requests::{DAY_MS, FULL_PASS, list_job};
 use horahora_protocol::Timestamp;
 use horahora_sources::is_arranged;
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{JOBS, JobRow, RequestRow},
 };
+
+/// Interval from which every listing of a search reads all of it. Ten such intervals would be too long a wait for an older
+/// video that has got the tag. Only a source without news has this interval, and reaches it at most once a week.
+const QUIET_INTERVAL_MS: u64 = 4 * DAY_MS;
+/// Parts of the links of tags and searches, which older videos join.
+const SEARCHES: [&str; 3] = ["nicovideo.jp/tag/", "nicovideo.jp/search/", "://search.bilibili.com/"];
 
 /// The part of a source that one listing reads.
 #[derive(Debug, Clone, Copy)]
@@ -32,8 +38,11 @@ impl Extent {
         let is_repetition = is_full_pass && (n / FULL_PASS).is_power_of_two();
         // Members that joined a lone founder have no earlier listing, so a repeated link tells them. A retry reads too much.
         let closes_gaps = if row.by_itself { is_repetition } else { !is_full_pass };
+        let is_quiet_search = row.by_itself
+            && row.interval_ms >= QUIET_INTERVAL_MS
+            && SEARCHES.iter().any(|part| row.url.contains(part));
         Self {
-            is_whole: is_full_pass || is_resumed || has_gap || is_arranged(&row.url),
+            is_whole: is_full_pass || is_resumed || has_gap || is_quiet_search || is_arranged(&row.url),
             publishes_known: n == 0 || is_resumed || !row.is_list() || closes_gaps,
             requested_at: row.at,
             listed_at: row.listed_at,
@@ -89,6 +98,25 @@ mod tests {
         }
         let of_a_release = RequestRow { listed_at: Timestamp::default(), ..row() };
         assert!(!Extent::of(&of_a_release, 3, false).may_stop_at(None, Timestamp(150)));
+    }
+
+    #[test]
+    fn a_tag_is_read_completely_within_twenty_days_whenever_it_has_news() {
+        // Each bit is whether a listing finds new videos.
+        for news in 0..1_u32 << FULL_PASS {
+            let mut row = RequestRow { url: "https://www.nicovideo.jp/tag/a".to_owned(), ..row() };
+            let mut waited_ms = 0;
+            for n in 1..=2 * FULL_PASS {
+                schedule_next_listing(&mut row, Timestamp(200), (news >> (n % FULL_PASS)) & 1 == 1);
+                waited_ms += row.interval_ms;
+                assert!(waited_ms <= 20 * DAY_MS, "{news:b} {n}");
+                if Extent::of(&row, n, false).is_whole {
+                    waited_ms = 0;
+                }
+            }
+        }
+        let creator = RequestRow { interval_ms: 8 * DAY_MS, ..row() };
+        assert!(!Extent::of(&creator, 3, false).is_whole);
     }
 
     #[test]
