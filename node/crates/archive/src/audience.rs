@@ -42,6 +42,7 @@ pub mod evidence;
 pub(crate) mod guest_checks;
 #[cfg(test)]
 mod histories;
+pub mod link_targets;
 mod links;
 pub mod moved_files;
 mod placement;

@@ -34,7 +34,7 @@ use horahora_protocol::{
     group::GroupId,
     request::{Options, RequestChange, RequestStatus},
 };
-use horahora_sources::{Ingest, LinkInfo, SourceError, check_link, standard_link};
+use horahora_sources::{Ingest, LinkInfo, SourceError, check_link, sites::is_share_code, standard_link};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{Block, Failure, JobRow, REQUEST_KEYS, REQUESTS, RequestRow, State, VIDEOS, VideoRow, aged_key},
@@ -45,7 +45,9 @@ use tokio::sync::Mutex;
 use url::Url;
 
 use crate::{
-    audience::{Audience, FileAudience, FileChoice, Placement, RequestGroup, earlier, removed_imports},
+    audience::{
+        Audience, FileAudience, FileChoice, Placement, RequestGroup, earlier, link_targets, removed_imports,
+    },
     jobs::{Deps, Jobs},
 };
 
@@ -280,6 +282,12 @@ impl Requests {
         {
             placement = self.audience.place(text, RequestGroup::Answered(default), false).await?;
         }
+        if is_share_code(text)
+            && !matches!(group, RequestGroup::Answered(_))
+            && self.stored_request(text, &placement.group)?.is_none()
+        {
+            placement = self.audience.hold_back(placement).await?;
+        }
         let group = placement.group;
         // Older versions store links as they were pasted. Such a request stays in use if its link has led to videos.
         let earlier = self.stored_request(pasted, &group)?.filter(|(_, row)| row.count > 0);
@@ -412,7 +420,8 @@ impl Requests {
         let Some((key, row)) = find(&self.store, id)? else { return Ok(None) };
         if row.stand == RequestStatus::Removed
             && let Some(group) = self.audience.placement_of(&row)?.default
-            && let Some(moved) = self.stored_request(&row.url, &group)?
+            && let Some(moved) =
+                self.stored_request(&link_targets::resolved(&self.store, &row.url)?, &group)?
         {
             return Ok(Some(moved));
         }

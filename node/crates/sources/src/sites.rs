@@ -6,7 +6,7 @@ use url::Url;
 mod standard;
 mod text;
 
-pub use standard::{SitePage, standard_link};
+pub use standard::{SitePage, is_share_code, standard_link};
 pub(crate) use text::of_tubeup_item;
 pub use text::{
     NICONICO_PREFIXES, all_ids, has_pasted_secret, inside_wayback, link_in, niconico_list, of_id, of_text,

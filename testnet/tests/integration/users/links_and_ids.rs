@@ -29,7 +29,11 @@ async fn link_from_an_app_gives_all_parts_without_naming_the_sharer() {
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
     let node =
         Node::start_in(dir.path(), &["--allow-private-sources", "--proxy", &proxy, &args]).await.unwrap();
-    let parts = node.archive("https://b23.tv/Part00012").await.unwrap();
+    let link = "https://www.bilibili.com/video/BV1Part00012";
+    let short = node.request("https://b23.tv/Part00012").await.unwrap();
+    let shared = node.settled(&short, &["done"]).await.unwrap();
+    assert_eq!(shared["url"], link, "the group gets the target instead of the short link");
+    let parts = node.archive(link).await.unwrap();
     assert_eq!(parts.len(), 2);
     for part in &parts {
         let manifest = part["manifest"].as_str().unwrap();
@@ -38,11 +42,10 @@ async fn link_from_an_app_gives_all_parts_without_naming_the_sharer() {
             assert!(stored.contains("/video/BV1Part00012") && !stored.contains("SHARER"), "{stored}");
         }
     }
-    // The request for a short link stays on this node, so visitors do not find it.
+    // The short link stays on this node, so visitors do not find it.
     let search = reqwest::Client::new().get(node.url("/search?q=https://b23.tv/Part00012"));
     let found = search.bearer_auth(node.token()).send().await.unwrap().text().await.unwrap();
     assert!(found.contains(parts[0]["manifest"].as_str().unwrap()), "the short link opens the first part");
-    let link = "https://www.bilibili.com/video/BV1Part00012";
     let id = node.request(&format!("{link}?mid=SHARER&p=1&share_session_id=S")).await.unwrap();
     assert_eq!(node.request(link).await.unwrap(), id);
 }

@@ -151,6 +151,15 @@ impl Audience {
         Ok(Placement { group, chosen, default: None })
     }
 
+    /// Makes a request wait on this node until its site has answered, even if a user has named its group.
+    pub(crate) async fn hold_back(&self, placement: Placement) -> Result<Placement, FeedsError> {
+        if placement.group == self.local() {
+            return Ok(placement);
+        }
+        let group = membership::local_group(&self.feeds).await?;
+        Ok(Placement { group, default: Some(placement.group), ..placement })
+    }
+
     /// Places a request for files. Without a group, the setting `publish` decides.
     ///
     /// # Errors

@@ -27,7 +27,7 @@ use tokio::time::timeout;
 use super::{PAGE, RETRY_INTERVAL, Retraction, Sharing};
 use crate::{
     audience::{
-        RequestGroup,
+        RequestGroup, link_targets,
         queued::{MOVES, Step, request_key, video_key},
     },
     requests::RequestError,
@@ -172,24 +172,30 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
     if let Some(id) = group.id().filter(|_| has_secret(&old.url)) {
         group = RequestGroup::Named(id);
     }
+    let link = link_targets::resolved(&sharing.store, &old.url)?;
+    let is_answered = matches!(group, RequestGroup::Answered(_));
+    // A short link for a named group has only waited for its target.
+    let chosen = sharing.audience.placement_of(&old)?.chosen;
+    if let Some(id) = group.id().filter(|id| is_answered && link != old.url && chosen == Some(*id)) {
+        group = RequestGroup::Named(id);
+    }
     // The user has confirmed the move, so an earlier Household must not outrank the group.
     sharing.audience.forget_choice(&old, group)?;
-    let (options, may_pause) = match shared_request(sharing, &old, group)? {
+    let (options, may_pause) = match shared_request(sharing, &link, group)? {
         Some(shared) => (
             widened(filtered_options(&shared), &requests::options_of(&old)),
             shared.stand == RequestStatus::Paused,
         ),
         None => (filtered_options(&old), true),
     };
-    let new = match sharing.requests.submit(&old.url, group, |_| Ok::<_, RequestError>(options.clone())).await
-    {
+    let new = match sharing.requests.submit(&link, group, |_| Ok::<_, RequestError>(options.clone())).await {
         Err(RequestError::Source(error)) => {
             tracing::warn!(request = %old.id, "could not move a request to the group: {error}");
             return Ok(());
         }
         // The request of the other member keeps its options.
         Err(RequestError::NotOwn) => {
-            match sharing.requests.submit(&old.url, group, Ok::<_, RequestError>).await {
+            match sharing.requests.submit(&link, group, Ok::<_, RequestError>).await {
                 Err(error @ RequestError::NotOwn) => {
                     tracing::warn!(request = %old.id, "could not move a request to the group: {error}");
                     return Ok(());
@@ -210,7 +216,7 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
     // A request with a secret link stays on this node. Only its videos go to the group.
     if new != old.id {
         hand_over_videos(sharing, &old.id, &new)?;
-        if matches!(group, RequestGroup::Answered(_)) {
+        if is_answered {
             retry_with_account(sharing, &old.id)?;
         }
         sharing.requests.change(&old.id, Some(RequestStatus::Removed), None).await?;
@@ -221,10 +227,10 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
 /// The group's request for the same link, if another member wants it.
 fn shared_request(
     sharing: &Sharing,
-    moved: &RequestRow,
+    link: &str,
     group: RequestGroup,
 ) -> Result<Option<RequestRow>, StoreError> {
-    let (me, links) = (sharing.feeds.me(), [moved.url.clone(), standard_link(&moved.url)]);
+    let (me, links) = (sharing.feeds.me(), [link.to_owned(), standard_link(link)]);
     let found = sharing.requests.for_any(&links, group.id().as_slice())?;
     Ok(found.filter(|row| row.by.iter().chain(&row.subscribers).any(|node| *node != me)))
 }

@@ -28,6 +28,13 @@ pub fn standard_link(text: &str) -> String {
     }
 }
 
+/// Whether a link is a code of Bilibili's apps. Its target has parameters that name the sharer's account and device.
+#[must_use]
+pub fn is_share_code(link: &str) -> bool {
+    let is_short = |url: Url| matches!(tracking::plain_host(&url), "b23.tv" | "bili2233.cn");
+    Url::parse(link).is_ok_and(is_short) && SitePage::of(link).is_none()
+}
+
 impl SitePage {
     /// Returns `None` for other sites, and for short links whose target only the site knows.
     #[must_use]

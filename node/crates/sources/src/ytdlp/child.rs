@@ -174,6 +174,8 @@ pub(super) struct Child {
     cookies: Option<Cookies>,
     /// Receives yt-dlp's warnings.
     pub warnings: Option<Sender<String>>,
+    /// The standard link to which the last redirect has led.
+    pub target: Option<String>,
 }
 
 impl Child {
@@ -225,6 +227,7 @@ impl Child {
             folders,
             cookies,
             warnings: None,
+            target: None,
         })
     }
 
@@ -247,7 +250,7 @@ impl Child {
     }
 
     async fn next_with<E>(&mut self, read: fn(&str) -> Option<E>) -> Result<Option<E>, Failure> {
-        let Self { lines, input, complaints, complained, ended, began, cookies, warnings, .. } = self;
+        let Self { lines, input, complaints, complained, ended, began, cookies, warnings, target, .. } = self;
         let left = TIMEOUT_MS.saturating_sub(clock::steady().ms_since(*began));
         let work = async {
             loop {
@@ -271,7 +274,9 @@ impl Child {
                         let _ = warnings.as_ref().map(|warnings| warnings.try_send(message));
                     }
                     (Some(RunEvent::Redirect { url }), _) => {
-                        let reply = format!("{}\n", Value::from(crate::standard_link(&url)));
+                        let link = crate::standard_link(&url);
+                        let reply = format!("{}\n", Value::from(link.as_str()));
+                        *target = Some(link);
                         input.write_all(reply.as_bytes()).await.ok()?;
                     }
                     (None, Some(event)) => return Some(event),

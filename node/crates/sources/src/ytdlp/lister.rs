@@ -81,6 +81,8 @@ pub struct Lister<'a> {
     pub is_public: bool,
     /// Whether a list that its site counts as empty is no failure. One that had videos before is more likely a fault of the site.
     pub may_be_empty: bool,
+    /// The standard link to which a short link has led.
+    pub target: Option<String>,
     pub title: Option<String>,
     /// Number of videos, as reported by the source.
     pub count: Option<u64>,
@@ -153,6 +155,7 @@ impl<'a> Lister<'a> {
             list: false,
             is_public: false,
             may_be_empty: false,
+            target: None,
             title: None,
             count: None,
             skipped: 0,
@@ -280,6 +283,10 @@ impl<'a> Lister<'a> {
                 child.allow_request().await?;
             }
             let event = child.next().await?;
+            // Later redirects belong to the entries of a list.
+            if !self.list {
+                self.target.clone_from(&child.target);
+            }
             self.entries +=
                 u64::from(matches!(event, Some(Event::Item(_) | Event::Unusable { .. } | Event::Repeated)));
             match event {

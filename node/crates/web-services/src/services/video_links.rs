@@ -2,6 +2,7 @@
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
+use horahora_archive::audience::link_targets;
 use horahora_ledger::apply::requests::{source, videos_of};
 use horahora_protocol::{Cid, VideoId};
 use horahora_sources::{
@@ -85,6 +86,10 @@ impl VideoLinks {
                 if let Some(row) = self.by_stored_link(viewer, link)? {
                     return Ok(Some(row.into()));
                 }
+            }
+            // Visitors do not learn which short links were added on this node.
+            if id.is_none() && viewer.is_insider() {
+                id = sites::of_text(&link_targets::resolved(&self.store, &standard)?);
             }
             if id.is_none() {
                 id = self.id_from_ytdlp(original.as_ref().unwrap_or(&standard)).await;

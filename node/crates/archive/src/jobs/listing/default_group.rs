@@ -16,6 +16,7 @@ use horahora_system::secrets::has_secret;
 use crate::{
     audience::{
         evidence::is_of_a_site,
+        link_targets,
         queued::{MOVES, Step as Move, request_key},
     },
     jobs::{Deps, deleted::answer_to},
@@ -57,6 +58,7 @@ impl<'a> DefaultGroup<'a> {
             _ => Self::of(deps, row)?,
         };
         let Some(group) = group else { return Ok(None) };
+        link_targets::record(&deps.store, &row.url, lister.target.as_ref())?;
         let is_taken = match page {
             _ if lister.list => lister.is_public,
             [video] => is_of_a_site(&video.id) && !video.is_restricted && group.takes_video(&video.id)?,
