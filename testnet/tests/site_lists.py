@@ -28,6 +28,9 @@ class Listed(NamedTuple):
 def listed(url: str, routes: canned.Routes, cache: str | None = None) -> Listed:
     with canned.responding({**canned.bilibili_routes(), '/7': b'<p>', **routes}) as requests:
         events = canned.drive(['list', '0', '9999', '.', '--plugin-dirs', PLUGINS, f'--cache-dir={cache}' if cache else '--no-cache-dir', '--', url])
+    # The node ends a list after 30 requests that bring neither a video nor an inner list.
+    steps = ''.join('?' if event['t'] == 'ask' else '.' for event in events if event['t'] in ('ask', 'item', 'list'))
+    assert '?' * 31 not in steps, url
     count = next((event['count'] for event in events if event['t'] == 'source'), None)
     return Listed([event['id'] for event in events if event['t'] == 'item'], count and count + sum(event.get('more', 0) for event in events),
                   [event.get('kind') or event['reason'] for event in events if event['t'] in ('failure', 'unusable')],
@@ -93,7 +96,7 @@ def search(count: int, dates: str) -> canned.Routes:
     """Three videos share each second. The site shows 100 results, and `dates` is what it does with a range of dates."""
     def respond(query: dict) -> dict:
         rows = [{'bvid': f'BV{number}', 'pubdate': 100 + number // 3} for number in reversed(range(count))]
-        if query['order'] != 'pubdate':
+        if query['order'] == 'click':
             rows.reverse()
         if 'pubtime_end_s' in query and dates != 'ignored':
             rows = [row for row in rows if dates == 'applied' and row['pubdate'] < int(query['pubtime_end_s'])]
@@ -108,8 +111,9 @@ def check_end_of_search() -> None:
     for count in 0, 5, 100, 230:
         found = listed(f'{url}pubdate', search(count, 'applied'))
         assert (found.ids, found.problems) == (named(*reversed(range(count))), []), found
-    found = listed(f'{url}click', search(230, 'applied'))
-    assert (sorted(found.ids), found.problems) == (sorted(named(*range(230))), []), found
+    for order in 'click', 'totalrank':
+        found = listed(url + order, search(230, 'applied'))
+        assert (sorted(found.ids), found.problems) == (sorted(named(*range(230))), []), found
     for dates in 'ignored', 'refused':
         found = listed(f'{url}pubdate', search(230, dates))
         assert (len(found.ids), found.problems) == (100, ['the site does not show it']), found

@@ -45,10 +45,15 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
             pages = int_or_none(first.get('numPages')) or 1
             last: list[Any] = []
             for number in range(1, pages + 1):
-                if not (rows := (first if number == 1 else self._page(words, selection, number)).get('result')):
+                rows = (first if number == 1 else self._page(words, selection, number)).get('result') or []
+                # A page of newer videos shows that the site ignores the dates.
+                if all((int_or_none(row.get('pubdate')) or 0) > selection.get('pubtime_end_s', math.inf) for row in rows):
                     break
                 yield from rows
                 last = rows
+                # The first order may have had all videos of these pages. The node would take that for the end of the list.
+                if order != BY_DATE and selection['order'] == BY_DATE:
+                    self._downloader.note_inner_list(0)
             # A page of overlap covers videos of the same second, and a row that is out of order.
             end = max((int_or_none(row.get('pubdate')) or 0 for row in last), default=0) + 1
             earlier_end = selection.get('pubtime_end_s', math.inf)
