@@ -283,7 +283,12 @@ impl Audience {
             requesting
                 .extend((!takeover::has_taken_over_any(&self.catalogue, group, current)?).then_some(*group));
         }
-        if !rules::serves_request(records.protection(&video.id)?, is_download, is_public) {
+        let protection = if occasion == Occasion::Download {
+            records.protection_without_files(&video.id)?
+        } else {
+            records.protection(&video.id)?
+        };
+        if !rules::serves_request(protection, is_download, is_public) {
             requesting.clear();
         }
         let mut groups = Vec::new();

@@ -207,8 +207,9 @@ fn offers(deps: &Deps, scope: &Scope, writable: &[GroupId], holds: &mut Holds) -
             for (group, mirror, allows_personal) in
                 consents.iter().filter(|(group, ..)| row.groups.contains(group))
             {
+                let protection = audience.records().protection_without_files(&row.video)?;
                 if store.get(&OFFERS, &rows::offer_key(group, mirror, &capture, &me))?.is_some() {
-                    let is_marked = audience.records().protection(&row.video)? >= Protection::MarkedPrivate;
+                    let is_marked = protection >= Protection::MarkedPrivate;
                     let stated = store.get(&HOLDS, &rows::hold_key(group, &capture))?;
                     if stated.is_some_and(|hold| hold.is_held) != is_marked
                         && !catalogue.captures.is_mirrored_here(&capture)?
@@ -217,7 +218,7 @@ fn offers(deps: &Deps, scope: &Scope, writable: &[GroupId], holds: &mut Holds) -
                     }
                     continue;
                 }
-                let is_personal = match audience.records().protection(&row.video)? {
+                let is_personal = match protection {
                     Protection::None => false,
                     Protection::Personal if *allows_personal => true,
                     Protection::Personal | Protection::MarkedPrivate | Protection::OnlyMe => continue,

@@ -293,7 +293,7 @@ impl VoidCopies {
             tx.commit()?;
         }
         catalogue.holdings.count(manifest, &ours)?;
-        let body = Body::Capture(capture_entry(&ours, manifest, &[]));
+        let body = Body::Capture(capture_entry(&self.deps, &ours, manifest, &[])?);
         let mut applied = Ok(());
         let write = |entry: Option<&Verified<Entry>>, tx: &mut Transaction| {
             let Some((entry, view)) = entry.zip(catalogue.groups().get(&group)) else { return };
