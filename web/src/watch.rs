@@ -81,8 +81,8 @@ pub struct WatchPage {
     pub history: Option<crate::HistoryView>,
     /// Whether this node can check the original site for changes.
     pub look: bool,
-    /// Whether it can check that the site still has the video, in place of a former member.
-    pub checks_availability: bool,
+    /// Whether it can check the video in place of its author.
+    pub stands_in: bool,
     pub downloads: Vec<Download>,
     pub related: Vec<Card>,
     pub share: Share,

@@ -84,6 +84,7 @@ mod listed;
 mod listing;
 mod local;
 mod new_cookies;
+mod own_copies;
 mod package;
 mod part_retries;
 mod parts;

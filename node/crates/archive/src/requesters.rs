@@ -29,10 +29,17 @@ impl Requesters {
         for request in &video.requests {
             requests.extend(find(&catalogue.store, request)?.map(|(_, row)| row));
         }
-        if requests.is_empty() && catalogue.captures.own(video)?.is_empty() {
-            // A lost video of another member is downloaded again without a request.
-            let shared = video.groups.iter().copied().filter(|group| catalogue.members(group) > 1);
-            return Self::new(catalogue, false, shared.collect());
+        if requests.is_empty() {
+            // A lost video of another member is downloaded again without a request, and a continuation needs none either.
+            let mut shared: BTreeSet<_> =
+                video.groups.iter().copied().filter(|group| catalogue.members(group) > 1).collect();
+            for (capture, row) in catalogue.captures.own(video)? {
+                if catalogue.captures.last_summary(&capture, &row)?.continues.is_none() {
+                    return Self::of_requests(catalogue, &[]);
+                }
+                shared.extend(row.groups);
+            }
+            return Self::new(catalogue, false, shared);
         }
         Self::of_requests(catalogue, &requests)
     }

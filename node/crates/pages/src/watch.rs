@@ -385,7 +385,7 @@ async fn uncorrected_page(
         },
         history: history::history(&services.video_history, viewer, row, manifest).await?,
         look: services.video_records.has_own_capture(row)? && row.url.starts_with("http"),
-        checks_availability: services.jobs.stands_in_for_author(row)?,
+        stands_in: services.jobs.stands_in_for_author(row)?,
         downloads: manifest.map(|manifest| downloads(row, manifest)).unwrap_or_default(),
         groups: group_marks(services, viewer, &groups),
         share: share(row, manifest, headers),

@@ -11,8 +11,13 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use crate::support::{
-    altered_tools::AlteredTools, client::Browser, groups::home_node, home_nodes::join, html::ReadHtml,
-    sites::node_with_options, storage::until_copied,
+    altered_tools::AlteredTools,
+    client::Browser,
+    groups::{GROUP, form_group, home_node, set_copies},
+    home_nodes::join,
+    html::ReadHtml,
+    sites::node_with_options,
+    storage::until_copied,
 };
 
 /// Fails for the video, so that the audio alone succeeds.
@@ -217,6 +222,36 @@ async fn a_take_back_ends_the_encode_of_a_mirror_and_deletes_its_copy() {
     let original = fs::read(folder.path().join("a.avi")).unwrap();
     let is_gone = async || Ok(!encodes().await? && !has_file(mirror.data(), &original));
     mirror.until("the job and the original are gone", is_gone).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_holder_encodes_the_original_of_a_former_member() {
+    let (fixture, (folder, pausing)) = (fixture().await.unwrap(), file_with_paused_encode().await);
+    let nodes =
+        [node_with_options(&fixture, &[]).await, node_with_options(&fixture, &pausing.options()).await];
+    form_group(&nodes).await;
+    let [mut holder, mut author] = nodes;
+    set_copies(&holder, 1).await;
+    let import = json!({ "dir": folder.path(), "group": author.group(GROUP).await.unwrap()["id"] });
+    author.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let first =
+        async |node: &Node| anyhow::Ok(node.get_as_admin("/api/v1/videos").await?["items"][0].clone());
+    holder
+        .until("the original is copied", async || Ok(first(&holder).await?["held"] == "whole"))
+        .await
+        .unwrap();
+    let path = format!("/api/v1/videos/{}", first(&holder).await.unwrap()["id"].as_str().unwrap());
+    let member = author.id().await.unwrap();
+    author.stop().await.unwrap();
+    holder.cli_json(&["group", "remove", &member, "--force", "--group", GROUP]).await.unwrap();
+    // A start saves the minute until the next search for such videos.
+    holder.stop().await.unwrap();
+    holder.restart().await.unwrap();
+    let has_renditions = async || {
+        Ok(holder.get_as_admin(&path).await?["renditions"].as_array().is_some_and(|all| !all.is_empty()))
+    };
+    holder.until("the holder has encoded the video", has_renditions).await.unwrap();
+    assert!(holder.play_through(&holder.get_as_admin(&path).await.unwrap()).await.unwrap() > 0);
 }
 
 /// A folder with `a.avi`, and tools that hold back its encode.

@@ -18,6 +18,7 @@ use crate::support::{
     terminal::in_terminal,
 };
 
+mod continuations;
 mod departures;
 
 async fn start(fixture: &Fixture, name: &str) -> Node {
@@ -283,7 +284,7 @@ async fn a_holder_checks_the_video_of_an_absent_member_on_its_site() {
     // A start plans the check for one of the next three days, and the second start finds it due.
     holder.stop().await.unwrap();
     holder.restart().await.unwrap();
-    assert_pages_show(&holder, &["/watch/fixtube%3Afxt1"], "A former member archived this video").await;
+    assert_pages_show(&holder, &["/watch/fixtube%3Afxt1"], "Gets new comments and details").await;
     holder.stop().await.unwrap();
     clock::set(holder.data(), 3 * ABSENT_S).unwrap();
     holder.restart().await.unwrap();
@@ -338,7 +339,7 @@ async fn one_holder_checks_the_video_of_a_former_member_on_its_site() {
     let [other] = others[..] else { panic!("{} of two holders have not checked the video", others.len()) };
 
     fixture.set_error("fxt1", None);
-    assert_pages_show(other, &["/watch/fixtube%3Afxt1"], "A former member archived this video").await;
+    assert_pages_show(other, &["/watch/fixtube%3Afxt1"], "Gets new comments and details").await;
     assert_eq!(check(other).await, StatusCode::ACCEPTED);
     until_gone(false).await;
 }

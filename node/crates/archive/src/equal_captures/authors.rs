@@ -1,5 +1,5 @@
 //! Captures of the same files by several members. Each author can take its capture back, and only that one has its title and
-//! subtitles, so a holder stores one of each. In a public group, that concerns only files without a site.
+//! subtitles, so a holder stores one of each. In a public group, that concerns only files without a site, and continuations.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +70,7 @@ pub fn stored_by_author(catalogue: &Catalogue, version: &Version) -> Result<Vec<
     Ok(stored.map(part).collect())
 }
 
-/// The captures of a version in a group of this node, if their authors can take them back.
+/// The captures of a version in a group of this node, if their authors can take them back or one continues another.
 fn revocable_in(
     catalogue: &Catalogue,
     version: &Version,
@@ -80,12 +80,16 @@ fn revocable_in(
     let Some(view) = catalogue.groups().get(group).filter(|view| catalogue.groups().takes_part(view)) else {
         return Ok(captures);
     };
+    let mut needs_each = !view.group.public;
     for capture in &version.captures {
-        let row = catalogue.captures.row(&capture.id)?.filter(|row| row.groups.contains(group));
-        captures
-            .extend(row.filter(|row| !view.group.public || row.video.site() == "upload").map(|_| *capture));
+        if let Some(row) = catalogue.captures.row(&capture.id)?.filter(|row| row.groups.contains(group)) {
+            needs_each = needs_each
+                || row.video.site() == "upload"
+                || catalogue.captures.last_summary(&capture.id, &row)?.continues.is_some();
+            captures.push(*capture);
+        }
     }
-    Ok(captures)
+    Ok(if needs_each { captures } else { Vec::new() })
 }
 
 /// The complete capture of this node that has the files of one that a restore did not bring back.

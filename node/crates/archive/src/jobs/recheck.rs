@@ -1,6 +1,6 @@
 //! The `look` job checks archived videos for changes on their original site. New comments, subtitles and details are stored
 //! next to the old ones. If the site offers a better version, the video is captured again. Each node checks the videos that it
-//! captured. For those of former and absent members, a holder checks only whether the site still has them.
+//! captured. A holder stands in for an author that has left, is absent or no longer stores the video.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use horahora_protocol::{
     limits,
     manifest::{File, Manifest, Recheck},
 };
-use horahora_sources::{DownloadOutcome, Downloaded, Kind, PartOptions, anthology::PartChoice};
+use horahora_sources::{DownloadOutcome, Downloaded, Ingest, Kind, PartOptions, anthology::PartChoice};
 use horahora_storage::{
     blobs::journal::Journal,
     db::Batch,
@@ -46,10 +46,13 @@ use super::{
 use crate::requesters::ingest_for_video;
 
 mod changes;
+pub(super) mod continuations;
 mod former_members;
 pub(super) mod schedule;
+mod stand_in;
 
 use changes::{Archived, Changes, Offered};
+use continuations::Continuations;
 use former_members::Orphan;
 use schedule::RequestedChecks;
 
@@ -63,6 +66,7 @@ pub(super) struct RecheckJob {
     source_site: Arc<SourceSite>,
     archiver: Arc<Archiver>,
     anthologies: Arc<Anthologies>,
+    continuations: Arc<Continuations>,
     creator_profiles: CreatorProfiles,
     requested: RequestedChecks,
 }
@@ -78,6 +82,7 @@ impl RecheckJob {
             source_site,
             archiver,
             anthologies: shared.anthologies.clone(),
+            continuations: shared.continuations.clone(),
             creator_profiles: CreatorProfiles::new(deps),
             requested: shared.requested_checks.clone(),
         }
@@ -85,11 +90,20 @@ impl RecheckJob {
 
     /// Checks a video for changes on its original site.
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
-        self.requested.lock().remove(video);
+        let is_requested = self.requested.lock().remove(video);
         let row = video_row(&self.deps.store, video)?;
         let Some(capture) = self.last_capture(&row)? else { return self.check_orphan(&row, job).await };
 
         let is_retry = self.part_retries.is_retry(video, job)?;
+        // The author of the continuation checks the video. This node keeps its schedule, in case that one is removed.
+        if self.deps.catalogue.captures.is_continued(&row, &capture)? {
+            if Orphan::of(&self.deps, &row)?.is_some_and(|orphan| is_requested || orphan.is_assigned()) {
+                return self.check_orphan(&row, job).await;
+            }
+            if !is_requested {
+                return self.plan_next(&row, &capture, is_retry, job).await;
+            }
+        }
         let choice = self.anthologies.choice(video).await?;
         let checked = self.recheck(&row, capture, is_retry, &choice, job).await;
         if let Some(anthology) = choice.listed().filter(|_| checked.is_ok()) {
@@ -110,18 +124,23 @@ impl RecheckJob {
         self.report(&row, &groups, checked).await
     }
 
-    /// Checks whether the site still has a former member's video, and downloads it if only its details are archived.
+    /// Checks a video in place of its author, and downloads it if only its details are archived.
     async fn check_orphan(&self, row: &VideoRow, job: &JobRow) -> Result<(), Failure> {
         let Some(orphan) = Orphan::of(&self.deps, row)? else {
             return self.download_for_author(row, job).await;
         };
         self.deps.events.progress(&job.key.text(), 0.0, Step::CheckSite);
         let ingest = self.deps.ingest.with_login(orphan.login(&self.deps.catalogue)?);
-        let mut checked =
-            ingest.ask(&row.url).await.map(|found| found.is_some_and(|found| found.kind == Kind::Video));
-        if matches!(checked, Ok(true))
-            && (self.lacks_wanted_media(row)? || donations::awaits_verified(&self.deps.catalogue, &row.id)?)
-        {
+        let needs_download =
+            self.lacks_wanted_media(row)? || donations::awaits_verified(&self.deps.catalogue, &row.id)?;
+        let base = if needs_download { None } else { self.continuations.base(row, &orphan).await? };
+        let mut checked = match &base {
+            Some(base) => self.recheck_for_author(row, (&orphan, base), &ingest, job).await,
+            None => {
+                ingest.ask(&row.url).await.map(|found| found.is_some_and(|found| found.kind == Kind::Video))
+            }
+        };
+        if matches!(checked, Ok(true)) && needs_download {
             self.want_in_groups_of(&row.id, &orphan.capture, job)?;
             checked = self.archiver.capture(&row.id, job).await.map(|()| true);
         }
@@ -248,20 +267,12 @@ impl RecheckJob {
         if self.deps.store.get(&CAPTURES, &making.to_bytes())?.is_some() {
             return self.archiver.capture(&row.id, job).await.map(|()| true);
         }
-        let (dir, journal) = self.folders.open(&making)?;
-        let dir = dir.join("look");
-        std::fs::create_dir_all(&dir).map_err(local_io)?;
         let mut archived = self.archived(&capture, Manifest::last_info).await?;
         let quality = wanted_quality(&self.deps.store, &row.id)?;
         let wanted = PartOptions { choice: Some(choice.clone()), ..archived.wanted_parts(is_retry) };
-        let report = |at: Downloaded| {
-            if let Some(part) = at.part {
-                self.deps.events.progress(&text, 0.4, Step::DownloadPart { part, requests: at.requests });
-            }
-            check_space(&self.deps.disk, 0)
-        };
         let ingest = ingest_for_video(&self.deps, &row.id)?;
-        let offered = match ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
+        let (outcome, journal) = self.fetch_parts(row, &ingest, &wanted, job).await?;
+        let offered = match outcome {
             DownloadOutcome::Files(fetched) => {
                 describe_episode(&self.deps, &row.id, fetched.info.as_deref())?;
                 self.creator_profiles.add_if_newest(row, fetched.info.as_deref()).await?;
@@ -293,6 +304,28 @@ impl RecheckJob {
         self.publish_changes(changes, &archived.manifest, &journal, job).await?;
         self.part_retries.report(capture, &archived.still_missing(&wanted, &offered)).await?;
         Ok(offered.has_media())
+    }
+
+    /// Downloads all but the media into the job's folder. Also returns the journal of that folder.
+    async fn fetch_parts(
+        &self,
+        row: &VideoRow,
+        ingest: &Ingest,
+        wanted: &PartOptions,
+        job: &JobRow,
+    ) -> Result<(DownloadOutcome, Journal), Failure> {
+        let (dir, journal) = self.folders.open(&capture_id(self.deps.me(), job).0)?;
+        let dir = dir.join("look");
+        std::fs::create_dir_all(&dir).map_err(local_io)?;
+        let (text, quality) = (job.key.text(), wanted_quality(&self.deps.store, &row.id)?);
+        let report = |at: Downloaded| {
+            if let Some(part) = at.part {
+                self.deps.events.progress(&text, 0.4, Step::DownloadPart { part, requests: at.requests });
+            }
+            check_space(&self.deps.disk, 0)
+        };
+        let outcome = ingest.fetch_parts(&row.url, &dir, quality, wanted, report).await?;
+        Ok((outcome, journal))
     }
 
     /// Makes the next capture of a video go to the groups of an earlier one. After a rebuild, only the capture has them.

@@ -23,7 +23,10 @@ use super::{
     pins::Pins,
     publish::Publisher,
     queue::Queue,
-    recheck::schedule::{RecheckSchedule, RequestedChecks},
+    recheck::{
+        continuations::Continuations,
+        schedule::{RecheckSchedule, RequestedChecks},
+    },
     recovery::Recoveries,
     repair::survey::Survey,
     scheduler::Scheduler,
@@ -52,6 +55,7 @@ pub struct Shared {
     pub(super) listed: Arc<ListedVideos>,
     pub(super) source_site: Arc<SourceSite>,
     pub(super) requested_checks: RequestedChecks,
+    pub(super) continuations: Arc<Continuations>,
     pub(super) rechecks: Arc<RecheckSchedule>,
     pub(super) anthologies: Arc<Anthologies>,
     pub(super) selection: Arc<Selection>,
@@ -90,7 +94,8 @@ impl Shared {
         let listed = Arc::new(ListedVideos::new(deps, &queue, &availability, &known_ids, &publisher));
         let source_site = Arc::new(SourceSite::new(deps));
         let requested_checks = RequestedChecks::default();
-        let rechecks = Arc::new(RecheckSchedule::new(deps, &queue, &requested_checks));
+        let continuations = Arc::new(Continuations::new(deps, &garbage, &queue, &library, &part_retries));
+        let rechecks = Arc::new(RecheckSchedule::new(deps, &queue, &requested_checks, &continuations));
         let anthologies = Arc::new(Anthologies::new(deps, &listed, &source_site, &rechecks));
         let selection = Arc::new(Selection::new(deps, &queue, &known_ids, &anthologies));
         let approval_details = Arc::new(ApprovalDetails::new(deps, &queue, &listed));
@@ -127,6 +132,7 @@ impl Shared {
             listed,
             source_site,
             requested_checks,
+            continuations,
             rechecks,
             anthologies,
             selection,

@@ -10,8 +10,6 @@ use std::{
 use anyhow::Result;
 use horahora_files::library::Library;
 use horahora_ledger::{
-    audiences::Action,
-    catalogue::Transaction,
     events::Event,
     group_mirrors::{
         self, index,
@@ -23,9 +21,9 @@ use horahora_ledger::{
     void_copies::{self, Decision, ReportedCopy},
 };
 use horahora_protocol::{
-    Cid, Codec, Timestamp, Verified, codec,
-    entry::{Body, CaptureStart, Entry},
-    group_mirror::{Adoption, MirrorChange, Original},
+    Cid, Timestamp, codec,
+    entry::CaptureStart,
+    group_mirror::{MirrorChange, Original},
     manifest::Manifest,
     message::EntryBlocks,
     void_copy::{Description, VoidChange},
@@ -38,7 +36,7 @@ use horahora_system::{clock, tasks::Tasks};
 use tokio::time::sleep;
 
 use super::{
-    Deps, availability::download_again, package::rules::is_unpackaged, publish::capture_entry, queue::Queue,
+    Deps, availability::download_again, own_copies::OwnCopy, package::rules::is_unpackaged, queue::Queue,
     shared::Shared,
 };
 use crate::{gc::GarbageCollector, safety::undecided};
@@ -257,15 +255,14 @@ impl VoidCopies {
         Ok(())
     }
 
-    /// Publishes the copy as a capture of this node. Unlike a download, it enters no other group that wants the video.
+    /// Publishes the copy as a capture of this node.
     async fn adopt(
         &self,
         copy: &HiddenCopy,
         original: Original,
         (cid, theirs): (Cid, Manifest),
     ) -> Result<()> {
-        let Deps { audience, blobs, catalogue, feeds, store, .. } = &*self.deps;
-        let group = copy.group;
+        let Deps { catalogue, store, .. } = &*self.deps;
         let video = theirs.video.clone();
         let job = self.queue.get(&JobKey::Capture { video: video.clone() })?;
         let (capture, start) =
@@ -277,36 +274,10 @@ impl VoidCopies {
             return Ok(());
         }
         let ours = Manifest { capture, previous: None, adopted: Some(cid), ..theirs };
-        // This lets the author's take-back reach the new capture.
-        let adoption = MirrorChange::Adoption(Box::new(Adoption { capture, original, terms: None }));
-        feeds.publish(&[group], adoption.into(), |_, _| ()).await?;
-        index::catch_up(feeds, catalogue).await?;
-        let _revisions = self.garbage.lock_revisions().await;
-        let _groups = audience.lock_groups().await;
-        blobs.put(Codec::DagCbor, start.into(), None).await?;
-        let manifest = blobs.put(Codec::DagCbor, codec::encode(&ours).into(), None).await?;
-        blobs.sync().await?;
-        audience.records().store(&video, copy.description.url.is_none())?;
-        {
-            let mut tx = Transaction::begin(store);
-            audience.records().record(&video, group, Action::Request, &mut tx)?;
-            tx.commit()?;
-        }
-        catalogue.holdings.count(manifest, &ours)?;
-        let body = Body::Capture(capture_entry(&self.deps, &ours, manifest, &[])?);
-        let mut applied = Ok(());
-        let write = |entry: Option<&Verified<Entry>>, tx: &mut Transaction| {
-            let Some((entry, view)) = entry.zip(catalogue.groups().get(&group)) else { return };
-            applied = catalogue.apply(&view, entry, &body, tx);
-            // The video would otherwise keep the state of its failed download.
-            if let Some(job) = job.filter(|job| job.state.ended()) {
-                job.done(clock::now()).put(tx);
-            }
-        };
-        feeds.publish(&[group], body.clone(), write).await?;
-        applied?;
-        catalogue.holdings.count(manifest, &ours)?;
-        store.durable().await?;
+        let is_personal = copy.description.url.is_none();
+        let ended_job = job.filter(|job| job.state.ended());
+        let own = OwnCopy { group: copy.group, original, start, manifest: &ours, is_personal, ended_job };
+        own.publish(&self.deps, &self.garbage).await?;
         if is_unpackaged(&ours) {
             self.queue.add_rungs(&capture, &[ENCODE.to_owned()])?;
         }

@@ -62,7 +62,9 @@ fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
     }
     let agreeing = |original: &[Cid]| -> usize {
         let same = among.iter().filter(|one| one.told.original == original && !original.is_empty());
-        same.map(|one| one.by).collect::<BTreeSet<_>>().len()
+        // A continuation is no second download, so it must not outvote a better version.
+        let downloads = same.filter(|one| one.told.continues.is_none()).map(|one| one.by);
+        downloads.collect::<BTreeSet<_>>().len().max(usize::from(!original.is_empty()))
     };
     let longest = among.iter().map(|one| one.told.summary.duration_ms).max().unwrap_or(0);
     let rank = |one: &Candidate| {
@@ -422,6 +424,26 @@ impl Captures {
         Ok(self.store.get(&SUMMARIES, &summary_key(capture, manifest))?.unwrap_or_default().original)
     }
 
+    /// The summary of a capture's latest manifest. Empty if it has none.
+    pub fn last_summary(&self, capture: &Cid, row: &CaptureRow) -> Result<ManifestSummary, StoreError> {
+        let Some(last) = row.revisions.last() else { return Ok(ManifestSummary::default()) };
+        Ok(self.store.get(&SUMMARIES, &summary_key(capture, last))?.unwrap_or_default())
+    }
+
+    /// Whether a capture is not shown, and has a continuation in each of its groups. Its author then leaves the checks to others.
+    pub fn is_continued(&self, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
+        if video.capture == Some(*capture) {
+            return Ok(false);
+        }
+        let mut covered = Vec::new();
+        for (other, row) in self.of(video)? {
+            if !row.disputed && self.last_summary(&other, &row)?.continues == Some(*capture) {
+                covered.extend(row.groups);
+            }
+        }
+        Ok(!covered.is_empty() && self.groups_of(capture)?.iter().all(|group| covered.contains(group)))
+    }
+
     /// Whether the shown capture of a video has its details and no media.
     pub fn has_only_details(&self, video: &VideoRow) -> Result<bool, StoreError> {
         let shown = video.capture.zip(video.manifest);
@@ -668,6 +690,18 @@ mod tests {
         let (bare, as_bare) = (one("bare", 2, "", 240, 1), one("as bare", 3, "", 240, 1));
         let other = one("other", 4, "b", 480, 1);
         assert_eq!(chosen(&[first, again, bare, as_bare, other.clone()]), other.capture);
+    }
+
+    #[test]
+    fn a_continuation_is_shown_but_does_not_outvote_a_better_version() {
+        let first = one("first", 1, "same", 360, 1);
+        let mut continuation = one("continuation", 2, "same", 360, 1);
+        continuation.told.continues = Some(first.capture);
+        continuation.told.fetched_at = first.told.fetched_at.plus_ms(1);
+        assert_eq!(chosen(&[first.clone(), continuation.clone()]), continuation.capture);
+        assert_eq!(chosen(&[one("small", 3, "b", 240, 1), continuation.clone()]), continuation.capture);
+        let better = one("better", 2, "c", 720, 1);
+        assert_eq!(chosen(&[first, continuation, better.clone()]), better.capture);
     }
 
     #[test]

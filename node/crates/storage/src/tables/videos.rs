@@ -263,9 +263,14 @@ pub struct ManifestSummary {
     /// Whether the capture has the mark [`Self::UNVERIFIED`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unverified: bool,
+    /// The capture of another member that this one continues, with the same blobs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continues: Option<Cid>,
 }
 
 impl ManifestSummary {
+    /// The entry among the tools that names the continued capture.
+    pub const CONTINUES: &'static str = "continues";
     /// The entry among the tools that marks an unverified copy. It reaches all members and all later copies, and released nodes
     /// accept it.
     pub const UNVERIFIED: (&'static str, &'static str) = ("copy", "unverified");
@@ -279,6 +284,7 @@ impl ManifestSummary {
             fetched_at: entry.fetched_at,
             version: VersionTag::read(&entry.tools),
             donation: DonationTag::read(&entry.tools),
+            continues: entry.tools.get(Self::CONTINUES).and_then(|capture| capture.parse().ok()),
             is_unverified: entry
                 .tools
                 .get(Self::UNVERIFIED.0)

@@ -1,5 +1,4 @@
-//! The videos of former members, and of those that have been offline for days. Their authors no longer report to the group, so one
-//! holder checks whether the site still has each.
+//! The videos whose author has left, has been offline for days, or no longer stores them. One holder of each stands in for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,15 +21,17 @@ const PAGE: usize = 1_000;
 /// Start of the keys of checks in [`JOBS`].
 const JOB_PREFIX: &[u8] = b"look/";
 
-/// The groups of this node that have former or absent members, each with its present ones.
+/// The groups of this node that have or had other members, each with its present ones.
 pub(super) type Memberships = BTreeMap<GroupId, BTreeSet<NodeId>>;
 
-/// A video that this node stores, and of which no present member of a group has a capture.
+/// A video that this node stores, and whose authors in a group no longer look after it.
 #[derive(Debug)]
 pub(super) struct Orphan {
     /// A capture that this node stores.
     pub(super) capture: Cid,
     pub(super) fetched: Timestamp,
+    /// The first of the groups, which has that capture.
+    pub(super) group: GroupId,
     /// The groups in which the video has no author.
     pub(super) groups: Vec<GroupId>,
     /// Those of them for which this node checks it regularly.
@@ -38,14 +39,16 @@ pub(super) struct Orphan {
 }
 
 impl Orphan {
+    /// `None` also if the video cannot be checked on a site.
     pub(super) fn of(deps: &Deps, video: &VideoRow) -> Result<Option<Self>, StoreError> {
+        if has_usable_link(video) { Self::with_any_link(deps, video) } else { Ok(None) }
+    }
+
+    pub(super) fn with_any_link(deps: &Deps, video: &VideoRow) -> Result<Option<Self>, StoreError> {
         let catalogue = &deps.catalogue;
         let census = deps.safety.census();
         let me = deps.me();
-        if !has_usable_link(video)
-            || keeping::is_deleted(&deps.store, &video.id)?
-            || catalogue.measures().is_taken_down(&video.id)?
-        {
+        if keeping::is_deleted(&deps.store, &video.id)? || catalogue.measures().is_taken_down(&video.id)? {
             return Ok(None);
         }
         let mut captures = catalogue.captures.of(video)?;
@@ -55,8 +58,13 @@ impl Orphan {
         for group in groups {
             let in_group: Vec<_> = captures.iter().filter(|(_, row)| row.groups.contains(group)).collect();
             let view = catalogue.groups().get(group).filter(|view| catalogue.groups().takes_part(view));
-            let present = view.map(|view| present_members(&census, &view));
-            if !present.is_some_and(|present| in_group.iter().all(|(_, row)| lacks_author(&present, row))) {
+            let Some(present) = view.map(|view| present_members(&census, &view)) else { continue };
+            let mut has_author = false;
+            for (capture, row) in in_group.iter().copied() {
+                has_author |= !lacks_author(catalogue, (group, &present), capture, row)
+                    && !catalogue.captures.is_continued(video, capture)?;
+            }
+            if has_author {
                 continue;
             }
             let mut holders = vec![me];
@@ -69,13 +77,22 @@ impl Orphan {
                 let counts =
                     |of: &GroupId, node: &NodeId| of == group && *node != me && census.counts(of, node);
                 holders.extend(catalogue.copies().holders(capture, counts));
-                if catalogue.holdings.complete_revision(capture)?.is_some() {
+                // The shown capture comes first.
+                if stored.is_none()
+                    && row.by.is_some()
+                    && catalogue.holdings.complete_revision(capture)?.is_some()
+                {
                     stored = Some((*capture, row.started));
                 }
             }
             let Some((capture, fetched)) = stored else { continue };
-            let orphan =
-                found.get_or_insert(Self { capture, fetched, groups: Vec::new(), assigned: Vec::new() });
+            let orphan = found.get_or_insert(Self {
+                capture,
+                fetched,
+                group: *group,
+                groups: Vec::new(),
+                assigned: Vec::new(),
+            });
             orphan.groups.push(*group);
             orphan.assigned.extend((checker(&video.id, &holders) == Some(me)).then_some(*group));
         }
@@ -100,15 +117,15 @@ impl Orphan {
 pub(super) fn memberships(deps: &Deps) -> Memberships {
     let (groups, census) = (deps.catalogue.groups(), deps.safety.census());
     let of = |view: &View| {
-        let present = present_members(&census, view);
-        let has_former = !view.group.gone.is_empty() || present.len() < view.group.members.len();
-        (has_former && groups.takes_part(view)).then_some((view.id, present))
+        let is_shared = !view.group.gone.is_empty() || view.group.members.len() > 1;
+        (is_shared && groups.takes_part(view)).then(|| (view.id, present_members(&census, view)))
     };
     groups.all().iter().filter_map(|view| of(view)).collect()
 }
 
 /// Plans a check for each video that is assigned to this node and has none. Reads all captures.
-pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<(), StoreError> {
+/// Returns the stored videos without an author that may need their first encode.
+pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<Vec<VideoId>, StoreError> {
     let catalogue = &deps.catalogue;
     let store = &deps.store;
     // A job plans its next check before it ends. In this order of reading, one of the two is seen.
@@ -119,18 +136,29 @@ pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<(), 
     }
     let keys = store.keys(&RECHECKS, None, usize::MAX)?.into_iter();
     let mut planned: BTreeSet<_> = keys.filter_map(|key| Some(due_of(&key)?.1)).collect();
+    let mut unplayable = Vec::new();
     for page in store.pages(&CAPTURES, b"", PAGE) {
         let mut batch = Batch::default();
         for (key, row) in page? {
             let Ok(capture) = Cid::from_bytes(&key) else { continue };
-            let mut groups = row.groups.iter().filter_map(|group| memberships.get(group));
-            if groups.any(|present| lacks_author(present, &row))
-                && !planned.contains(&capture)
+            let mut groups = row.groups.iter().filter_map(|group| memberships.get_key_value(group));
+            if !groups.any(|group| lacks_author(catalogue, group, &capture, &row))
+                || catalogue.holdings.complete_revision(&capture)?.is_none()
+            {
+                continue;
+            }
+            let last = catalogue.captures.last_summary(&capture, &row)?;
+            if !last.original.is_empty()
+                && last.summary.bit_rate.is_none()
+                && catalogue.video(&row.video)?.is_some_and(|video| video.capture == Some(capture))
+            {
+                unplayable.push(row.video.clone());
+            }
+            if !planned.contains(&capture)
                 && !running.contains(&row.video)
-                && catalogue.holdings.complete_revision(&capture)?.is_some()
                 && let Some(video) = catalogue.video(&row.video)?
                 && !video.all_captures().any(|capture| planned.contains(&capture))
-                && catalogue.captures.own(&video)?.is_empty()
+                && !checks_as_author(catalogue, &video)?
                 && let Some(orphan) = Orphan::of(deps, &video)?.filter(Orphan::is_assigned)
             {
                 plan_first_recheck(&mut batch, &orphan.capture, orphan.fetched, clock::now());
@@ -139,7 +167,16 @@ pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<(), 
         }
         store.write(batch)?;
     }
-    Ok(())
+    Ok(unplayable)
+}
+
+fn checks_as_author(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, StoreError> {
+    for (capture, _) in catalogue.captures.own(video)? {
+        if !catalogue.captures.is_continued(video, &capture)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Most members that stop using their node never leave the group.
@@ -149,13 +186,24 @@ fn present_members(census: &Census<'_>, view: &View) -> BTreeSet<NodeId> {
     members.filter(|node| view.group.counts(node) && !absent.contains(node)).collect()
 }
 
-fn lacks_author(present: &BTreeSet<NodeId>, capture: &CaptureRow) -> bool {
-    capture.by.is_some_and(|author| !present.contains(&author))
+/// An author can add to its capture only while it stores the data.
+fn lacks_author(
+    catalogue: &Catalogue,
+    (group, present): (&GroupId, &BTreeSet<NodeId>),
+    capture: &Cid,
+    row: &CaptureRow,
+) -> bool {
+    let copies = catalogue.copies();
+    row.by.is_some_and(|author| {
+        !present.contains(&author)
+            || (copies.holders(capture, |of, node| of == group && *node == author).is_empty()
+                && !copies.is_unreported(group, &author, capture, row.started))
+    })
 }
 
 /// A request with a secret link stays on its node, and members get the link without the secret. A check would take the site's
 /// refusal for a deletion.
-fn has_usable_link(video: &VideoRow) -> bool {
+pub(super) fn has_usable_link(video: &VideoRow) -> bool {
     video.url.starts_with("http") && (video.id.site() != "generic" || !video.requests.is_empty())
 }
 

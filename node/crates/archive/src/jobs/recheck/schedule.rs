@@ -21,7 +21,10 @@ use horahora_system::{
 };
 use parking_lot::Mutex;
 
-use super::former_members::{self, Orphan};
+use super::{
+    continuations::Continuations,
+    former_members::{self, Memberships, Orphan},
+};
 use crate::jobs::{Deps, local::is_imported, part_retries::unmark_retry, queue::Queue, rows::job_for};
 
 /// Time between two searches for videos that are due for a check.
@@ -41,16 +44,23 @@ pub(in crate::jobs) struct RecheckSchedule {
     deps: Arc<Deps>,
     queue: Arc<Queue>,
     requested: RequestedChecks,
+    continuations: Arc<Continuations>,
     /// Whether regular checks are turned on.
     is_following: AtomicBool,
 }
 
 impl RecheckSchedule {
-    pub(in crate::jobs) fn new(deps: &Arc<Deps>, queue: &Arc<Queue>, requested: &RequestedChecks) -> Self {
+    pub(in crate::jobs) fn new(
+        deps: &Arc<Deps>,
+        queue: &Arc<Queue>,
+        requested: &RequestedChecks,
+        continuations: &Arc<Continuations>,
+    ) -> Self {
         Self {
             deps: deps.clone(),
             queue: queue.clone(),
             requested: requested.clone(),
+            continuations: continuations.clone(),
             is_following: AtomicBool::new(false),
         }
     }
@@ -69,11 +79,7 @@ impl RecheckSchedule {
                 let state =
                     (!memberships.is_empty()).then(|| (clock::maintenance_day(clock::now()), memberships));
                 if let Some((_, memberships)) = state.clone().filter(|_| state != planned_for) {
-                    let deps = Arc::clone(&rechecks.deps);
-                    let plan = move || former_members::plan_checks(&deps, &memberships);
-                    if let Ok(Err(error)) = spawn_blocking(plan).await {
-                        tracing::error!("could not plan the checks of former members' videos: {error}");
-                    }
+                    rechecks.stand_in(memberships).await;
                 }
                 planned_for = state;
                 if let Err(error) = rechecks.queue_due(clock::now()) {
@@ -81,6 +87,24 @@ impl RecheckSchedule {
                 }
             }
         });
+    }
+
+    /// Plans the checks and the first encodes that this node makes in place of other members.
+    async fn stand_in(&self, memberships: Memberships) {
+        let deps = Arc::clone(&self.deps);
+        let Ok(planned) = spawn_blocking(move || former_members::plan_checks(&deps, &memberships)).await
+        else {
+            return;
+        };
+        let unplayable = planned.unwrap_or_else(|error| {
+            tracing::error!("could not plan the checks of former members' videos: {error}");
+            Vec::new()
+        });
+        for video in unplayable {
+            if let Err(failure) = self.continuations.make_playable(&video).await {
+                tracing::warn!(%video, "could not start the encode of another member's video: {}", failure.reason);
+            }
+        }
     }
 
     fn queue_due(&self, now: Timestamp) -> Result<(), StoreError> {
@@ -112,7 +136,7 @@ impl RecheckSchedule {
         Ok(is_ours.then_some(video))
     }
 
-    /// Whether this node stores a former member's video, and can therefore check that the site still has it.
+    /// Whether this node stores a video whose author no longer looks after it, and can therefore check it.
     pub(in crate::jobs) fn stands_in_for_author(&self, video: &VideoRow) -> Result<bool, StoreError> {
         Ok(Orphan::of(&self.deps, video)?.is_some())
     }
