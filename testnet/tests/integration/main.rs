@@ -112,6 +112,7 @@ mod network {
     mod private_friends;
     mod private_groups;
     mod reply_codes;
+    mod rolling_upgrade;
     mod succession;
     mod takeover;
     mod tickets;
