@@ -61,7 +61,9 @@ pub fn run(options: &Options) -> Result<Figures, Failure> {
     let mut figures = Figures::default();
     for seed in options.seed..options.seed + options.histories {
         // The histories of full disks have too few kinds of events for the other faults.
-        let has_full_disks = options.fault.is_none_or(|fault| fault == Fault::IgnoresFullDisk);
+        let has_full_disks = options
+            .fault
+            .is_none_or(|fault| matches!(fault, Fault::IgnoresFullDisk | Fault::KeepsOwnDownloads));
         let full_disks = has_full_disks.then(|| events::history_of_full_disks(seed));
         for events in [events::history(seed)].into_iter().chain(full_disks) {
             match play(seed, &events, options.fault) {

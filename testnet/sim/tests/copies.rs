@@ -25,7 +25,7 @@ fn rule_of(fault: Fault) -> Rule {
         }
         Fault::NoRescue | Fault::OnlyCopierKeepsManifest | Fault::WaitsForPaused => Rule::CopiesAreMade,
         Fault::FetchesWhileFreeing => Rule::WorkEnds,
-        Fault::IgnoresFullDisk => Rule::CopiesLeaveFullDisks,
+        Fault::IgnoresFullDisk | Fault::KeepsOwnDownloads => Rule::CopiesLeaveFullDisks,
         Fault::RemovesSource => Rule::TakeoverIsPossible,
     }
 }
@@ -106,6 +106,12 @@ fn a_dead_source_can_be_taken_over_after_a_user_tried_to_remove_it() {
     events.extend([0, 1, 2].map(|node| Vanish { node }));
     events.extend([RemoveSource { node: 3, source: 0 }, TakeOver { group: 1, source: 0 }]);
     assert_eq!(figures_of(&events, Fault::RemovesSource).takeovers, 1);
+}
+
+#[test]
+fn requested_downloads_leave_a_full_disk() {
+    let events = [DOWNLOAD, Calm, FullDisk { node: 0, is_full: true }];
+    assert_eq!(figures_of(&events, Fault::KeepsOwnDownloads).deletions, 1);
 }
 
 #[test]

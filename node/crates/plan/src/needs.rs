@@ -31,11 +31,17 @@ pub struct NodeLimits {
 }
 
 impl NodeLimits {
-    /// The node's [`Need::excess`]. The reserve counts, because the database and other programs keep writing after the copies have
-    /// filled the disk.
+    /// The node's [`Need::excess`].
     #[must_use]
     pub fn excess(self) -> u64 {
-        self.beyond_quota.max(self.beyond_total).max(self.keep_free.saturating_sub(self.free))
+        self.beyond_quota.max(self.disk_excess())
+    }
+
+    /// The same without `mirror_gb`. The reserve counts, because the database and other programs keep writing after the copies have
+    /// filled the disk.
+    #[must_use]
+    pub fn disk_excess(self) -> u64 {
+        self.beyond_total.max(self.keep_free.saturating_sub(self.free))
     }
 }
 
@@ -43,6 +49,8 @@ impl NodeLimits {
 #[derive(Debug, Clone, Default)]
 pub struct Needs {
     pub node: Need,
+    /// The part of the node's excess for which its own downloads move too. See [`NodeLimits::disk_excess`].
+    pub disk_excess: u64,
     pub groups: BTreeMap<GroupId, Need>,
 }
 
@@ -85,12 +93,13 @@ impl Needs {
     #[must_use]
     pub fn are_served_by(&self, copy: &Release) -> bool {
         let mut of_groups = copy.groups.iter().filter_map(|group| self.groups.get(group));
-        self.node.is_served_by(copy.kind, !copy.is_requested)
+        self.node.is_served_by(copy.kind, !copy.is_requested || self.disk_excess > 0)
             || of_groups.any(|need| need.is_served_by(copy.kind, true))
     }
 
     pub fn reduce(&mut self, copy: &Release) {
         self.node.reduce(copy.bytes);
+        self.disk_excess = self.disk_excess.saturating_sub(copy.bytes);
         let of_groups = self.groups.iter_mut().filter(|(group, _)| copy.groups.contains(group));
         of_groups.for_each(|(_, need)| need.reduce(copy.bytes));
     }

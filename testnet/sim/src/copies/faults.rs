@@ -23,6 +23,8 @@ pub enum Fault {
     WaitsForPaused,
     /// A member keeps its copies while other files use the reserve of its disk
     IgnoresFullDisk,
+    /// The downloads for a member's own requests stay on its full disk
+    KeepsOwnDownloads,
     /// A request that is applied again ends a later deletion
     EarlierRequestEndsDeletion,
     /// The request of another member ends a deletion

@@ -74,6 +74,9 @@ impl<'a> Knowledge<'a> {
         let free = if node.is_disk_full && !world.has_fault(Fault::IgnoresFullDisk) { 0 } else { DISK_BYTES };
         let limits = NodeLimits { free, keep_free: KEEP_FREE_BYTES, ..NodeLimits::default() };
         self.situation.needs.node.excess = limits.excess();
+        if !world.has_fault(Fault::KeepsOwnDownloads) {
+            self.situation.needs.disk_excess = limits.disk_excess();
+        }
         let id = world.group_ids[group];
         let is_careless = world.has_fault(Fault::FetchesWhileFreeing);
         let mirror_room = if is_careless { DISK_BYTES } else { room.saturating_sub(node.shortage) };
@@ -148,7 +151,7 @@ impl<'a> Knowledge<'a> {
             },
             stored_bytes: if local.is_stored { video.bytes } else { 0 },
             author: Some(node_id(own_group.and_then(|group| video.copiers[group]).unwrap_or(video.author))),
-            is_requested: false,
+            is_requested: local.is_archived && video.author == me && !video.is_upload,
             has_site: !video.is_gone,
             admits_revision: true,
             job: age(local.failed_at).map(|age_ms| Job {

@@ -125,7 +125,7 @@ fn needs(deps: &Deps) -> Needs {
         keep_free,
     };
     let node = Need { wanted: share.lacking(stored).max(own), excess: limits.excess() };
-    let mut needs = Needs { node, ..Needs::default() };
+    let mut needs = Needs { node, disk_excess: limits.disk_excess(), ..Needs::default() };
     for view in catalogue.groups().all().iter().filter(|view| catalogue.groups().takes_part(view)) {
         let own = deps.safety.space().of(&view.id);
         let awaited = shortages.get(&Some(view.id)).copied().unwrap_or(0);

@@ -232,8 +232,8 @@ impl Worker {
         let has_disk = self.parts.deps.share.space.missing().is_none();
         let basis =
             Basis { standings: standings.collect(), neighbours: situation.neighbours.clone(), has_disk };
-        let needs: Vec<_> =
-            situation.needs.all().flat_map(|need| [need.wanted > 0, need.excess > 0]).collect();
+        let needs = situation.needs.all().flat_map(|need| [need.wanted > 0, need.excess > 0]);
+        let needs: Vec<_> = needs.chain([situation.needs.disk_excess > 0]).collect();
         let has_new_need =
             needs.iter().enumerate().any(|(index, now)| *now && self.needs.get(index) != Some(now));
         self.are_open_stale |= needs != self.needs;
