@@ -60,12 +60,14 @@ impl std::error::Error for Failure {}
 pub fn run(options: &Options) -> Result<Figures, Failure> {
     let mut figures = Figures::default();
     for seed in options.seed..options.seed + options.histories {
-        // The histories of full disks have too few kinds of events for the other faults.
+        // The histories of full disks and of departures have too few kinds of events for the other faults.
         let has_full_disks = options
             .fault
             .is_none_or(|fault| matches!(fault, Fault::IgnoresFullDisk | Fault::KeepsOwnDownloads));
         let full_disks = has_full_disks.then(|| events::history_of_full_disks(seed));
-        for events in [events::history(seed)].into_iter().chain(full_disks) {
+        let has_departures = options.fault.is_none_or(|fault| fault == Fault::AwaitsWithheldReport);
+        let departures = has_departures.then(|| events::history_of_departures(seed));
+        for events in [events::history(seed)].into_iter().chain(full_disks).chain(departures) {
             match play(seed, &events, options.fault) {
                 Ok(more) => figures.add(&more),
                 Err(violation) => return Err(shrink(Failure { seed, events, violation }, options.fault)),

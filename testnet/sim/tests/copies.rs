@@ -23,7 +23,10 @@ fn rule_of(fault: Fault) -> Rule {
         Fault::GivesWayWithoutSource | Fault::TrustsReports | Fault::VolunteerDeletesLastCopy => {
             Rule::NothingIsLost
         }
-        Fault::NoRescue | Fault::OnlyCopierKeepsManifest | Fault::WaitsForPaused => Rule::CopiesAreMade,
+        Fault::NoRescue
+        | Fault::OnlyCopierKeepsManifest
+        | Fault::WaitsForPaused
+        | Fault::AwaitsWithheldReport => Rule::CopiesAreMade,
         Fault::FetchesWhileFreeing => Rule::WorkEnds,
         Fault::IgnoresFullDisk | Fault::KeepsOwnDownloads => Rule::CopiesLeaveFullDisks,
         Fault::RemovesSource => Rule::TakeoverIsPossible,
@@ -112,6 +115,13 @@ fn a_dead_source_can_be_taken_over_after_a_user_tried_to_remove_it() {
 fn requested_downloads_leave_a_full_disk() {
     let events = [DOWNLOAD, Calm, FullDisk { node: 0, is_full: true }];
     assert_eq!(figures_of(&events, Fault::KeepsOwnDownloads).deletions, 1);
+}
+
+#[test]
+fn a_lost_video_returns_after_a_member_forgot_the_group() {
+    let budget = |bytes| Budget { node: 2, bytes };
+    let events = [budget(0), UPLOAD, MIRROR, Calm, Forget { node: 0 }, Vanish { node: 1 }, budget(200)];
+    assert!(figures_of(&events, Fault::AwaitsWithheldReport).returns_from_mirrors > 0);
 }
 
 #[test]

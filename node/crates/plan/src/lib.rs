@@ -29,7 +29,7 @@ pub use placement::Placement;
 pub use progress::Progress;
 pub use release::{Ending, Kind, Release, last_resort};
 pub use situation::{Room, Roster, Situation};
-pub use standing::{Contact, MAX_OFFLINE_MS, Standing, failure_grace_ms};
+pub use standing::{Contact, MAX_OFFLINE_MS, Standing, awaits_withheld_report, failure_grace_ms};
 pub use wish::{Occasion, Wish};
 
 /// The decision about one video.

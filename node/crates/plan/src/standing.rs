@@ -50,6 +50,14 @@ pub fn failure_grace_ms(repair_after_ms: u64) -> u64 {
     repair_after_ms.min(limits::REPAIR_AFTER_MS)
 }
 
+/// Whether the recovery of lost videos waits for a member that refuses to report. A member that has lost its database reports
+/// again soon, and one that has left never does. But unless the group `is_shared` by another connected member, it may have removed
+/// this node and lost nothing, so the wait lasts for as long as the member keeps connecting.
+#[must_use]
+pub fn awaits_withheld_report(report_age_ms: u64, is_absent: bool, is_shared: bool) -> bool {
+    !is_absent && (report_age_ms < MAX_OFFLINE_MS || !is_shared)
+}
+
 impl Contact {
     /// This node has had connections for `online_ms`. Before that its own network may have failed, so others get time to connect.
     #[must_use]
@@ -87,6 +95,18 @@ impl Standing {
 #[cfg(test)]
 mod tests {
     use super::{Standing::*, *};
+
+    #[test]
+    fn a_withheld_report_is_awaited_for_three_days_unless_this_node_may_be_removed() {
+        for (age_days, is_absent, is_shared, expected) in [
+            (2, false, true, true),
+            (3, false, true, false),
+            (9, false, false, true),
+            (3, true, false, false),
+        ] {
+            assert_eq!(awaits_withheld_report(age_days * DAY_MS, is_absent, is_shared), expected);
+        }
+    }
 
     #[test]
     fn absence_failure_and_settings_decide_the_standing() {

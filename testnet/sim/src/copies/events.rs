@@ -92,6 +92,10 @@ pub enum Event {
     Vanish {
         node: usize,
     },
+    /// A member forgets its group without an entry, refuses its report to the online nodes, and vanishes.
+    Forget {
+        node: usize,
+    },
     DeadDisk {
         node: usize,
     },
@@ -246,6 +250,23 @@ pub(super) fn history_of_full_disks(seed: u64) -> Vec<Event> {
     events
 }
 
+/// A history of one mirrored group that loses members.
+pub(super) fn history_of_departures(seed: u64) -> Vec<Event> {
+    let mut rng = Rng::with_seed(seed);
+    let mut events = vec![Event::Mirror { group: 1, source: 0, choice: Choice::Allow }];
+    for video in 0..3 {
+        let (node, bytes) = (rng.usize(..3), rng.u64(10..20));
+        events.push(Event::Add { node, video, bytes, is_upload: rng.bool(), is_household: false });
+    }
+    events.push(Event::Calm);
+    for _ in 0..2 {
+        let node = rng.usize(..3);
+        events.push(if rng.bool() { Event::Forget { node } } else { Event::Vanish { node } });
+        events.push(Event::Minutes(rng.u64(1..30)));
+    }
+    events
+}
+
 pub(super) fn apply(world: &mut World, event: Event) -> Result<(), Violation> {
     // No two events have the same time.
     world.now_ms += 1;
@@ -264,6 +285,11 @@ pub(super) fn apply(world: &mut World, event: Event) -> Result<(), Violation> {
         Event::Vanish { node } => {
             world.nodes[node].is_online = false;
             world.nodes[node].has_vanished = true;
+        }
+        Event::Forget { node } if world.nodes[node].is_online => {
+            let online = world.nodes.iter_mut().filter(|other| other.is_online);
+            online.filter_map(|other| other.reports[node].as_mut()).for_each(|one| one.is_withheld = true);
+            return apply(world, Event::Vanish { node });
         }
         Event::DeadDisk { node } => {
             for local in &mut world.nodes[node].videos {

@@ -25,6 +25,8 @@ pub enum Fault {
     IgnoresFullDisk,
     /// The downloads for a member's own requests stay on its full disk
     KeepsOwnDownloads,
+    /// Lost videos wait for ever for a member that has refused its report
+    AwaitsWithheldReport,
     /// A request that is applied again ends a later deletion
     EarlierRequestEndsDeletion,
     /// The request of another member ends a deletion

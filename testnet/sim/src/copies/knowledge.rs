@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_plan::{
     Contact, CountedGroup, Facts, Gap, GapKind, GroupFacts, Job, Loss, MAX_OFFLINE_MS, Need, Needs,
-    NodeLimits, Peers, Phase, Reason, Removal, Roster, Situation, VersionFacts, count, mirror,
-    volunteer::Selection,
+    NodeLimits, Peers, Phase, Reason, Removal, Roster, Situation, VersionFacts, awaits_withheld_report,
+    count, mirror, volunteer::Selection,
 };
 use horahora_protocol::{NodeId, placement::Member};
 
@@ -47,7 +47,7 @@ impl<'a> Knowledge<'a> {
             let is_missed = !world.nodes[other].is_online && !world.has_fault(Fault::CountsVanished);
             let contact = Contact {
                 is_member: true,
-                is_reporting: true,
+                is_reporting: !node.reports[other].is_some_and(|report| report.is_withheld),
                 is_leaving: node.log.is_leaving[other],
                 offline_ms: is_missed.then_some(node.offline_ms[other]),
                 failing_ms: None,
@@ -85,6 +85,10 @@ impl<'a> Knowledge<'a> {
             let standing = self.situation.standing(&id, &node_id(other));
             let report = node.reports[other].filter(|report| report.group == group);
             roster.awaits_report |= other != me && report.is_none() && standing.counts();
+            let offline_ms =
+                if world.has_fault(Fault::AwaitsWithheldReport) { 0 } else { node.offline_ms[other] };
+            roster.awaits_report |= report.is_some_and(|report| report.is_withheld)
+                && awaits_withheld_report(offline_ms, offline_ms >= MAX_OFFLINE_MS, false);
             let space = if other == me {
                 Some((node.capacity(), room))
             } else {

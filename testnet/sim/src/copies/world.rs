@@ -88,6 +88,8 @@ pub(super) struct Report {
     /// `None` for the videos that the member did not know.
     pub(super) stored: [Option<bool>; VIDEOS],
     pub(super) refused: [bool; VIDEOS],
+    /// Whether the member has refused a later report.
+    pub(super) is_withheld: bool,
     pub(super) room: u64,
     pub(super) capacity: u64,
 }
@@ -389,6 +391,7 @@ impl World {
                 node.log.videos[video].map(|_| manifests::is_reported(self, member, video))
             }),
             refused: node.videos.map(|local| local.deleted_at.is_some() || local.is_declined),
+            is_withheld: false,
             room: self.room(member),
             capacity: node.capacity(),
         })

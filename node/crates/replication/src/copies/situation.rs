@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use horahora_archive::safety::Census;
 use horahora_ledger::{budgets::GroupSpace, groups::View};
-use horahora_plan::{Need, Needs, NodeLimits, Peers, Roster, Situation};
+use horahora_plan::{Need, Needs, NodeLimits, Peers, Roster, Situation, awaits_withheld_report};
 use horahora_protocol::{Cid, NodeId, group::GroupId, holdings::mark, placement::Member};
 use horahora_system::clock;
 
@@ -77,6 +77,9 @@ impl Snapshot {
         let room = room.min(self.situation.room);
         let mirror_room = space.mirror_room(&view.id).min(room);
         let mut roster = Roster { room, mirror_room, capacity, ..Roster::default() };
+        let is_shared = self.situation.connected.iter().any(|node| {
+            census.standing(&view.id, node).counts() && reports.contains_key(node) && !is_new(node)
+        });
         for &node in view.group.members.keys() {
             let standing = census.standing(&view.id, &node);
             let member = match reports.get(&node) {
@@ -84,7 +87,12 @@ impl Snapshot {
                     Member { node, domain: deps.share.domain.clone(), capacity, room }
                 }
                 Some(row) => {
-                    roster.awaits_report |= row.is_withheld;
+                    roster.awaits_report |= row.is_withheld
+                        && awaits_withheld_report(
+                            clock::now().ms_since(row.at),
+                            census.absent_members(&view.id).contains(&node),
+                            is_shared,
+                        );
                     let mut marks: Vec<_> = row.refused_marks().collect();
                     marks.sort_unstable();
                     self.refusals.entry(view.id).or_default().push((node, marks));
