@@ -10,7 +10,9 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::group_mirrors::{import, join, link_of, mirrors, refusal, until_stored, until_unknown};
+use super::group_mirrors::{
+    import, join, link_of, mirrors, refusal, until_mirrored, until_stored, until_unknown,
+};
 use crate::support::{
     client::Browser,
     sites::{node_with_niconico_settings, tag_url},
@@ -194,6 +196,36 @@ async fn videos_that_the_source_has_not_approved_stay_hidden() {
     assert_eq!(Browser::visitor(&old).get(&video(2)).await.status(), StatusCode::FORBIDDEN);
     assert!(heir.get_as_admin(&video(2)).await.is_ok_and(|video| video["held"] != "whole"));
     assert_eq!([1, 2].map(|number| fixture.served(&format!("sm3000{number}"))), [1, 1]);
+}
+
+#[tokio::test]
+async fn takeover_copies_both_versions_of_a_cut_video() {
+    let fixture = fixture().await.unwrap();
+    let (mut old, _old_dir) = start(&fixture).await;
+    let (heir, _heir_dir) = start(&fixture).await;
+    let path = "/api/v1/videos/fixtube%3Afxt1";
+    let count_captures = async |node: &Node| {
+        anyhow::Ok(node.get_as_admin(path).await?["captures"].as_array().map_or(0, Vec::len))
+    };
+    create(&old, &["Old", "--public"]).await;
+    let link = format!("{}/fixtube/watch/fxt1", fixture.site());
+    old.cli_json(&["archive", &link, "--group", "Old", "--wait"]).await.unwrap();
+    until_idle(&old).await.unwrap();
+    fixture.shorten("fxt1");
+    old.post(&format!("{path}/look"), &json!({})).await.unwrap().error_for_status().unwrap();
+    old.until("the cut version is archived", async || Ok(count_captures(&old).await? == 2)).await.unwrap();
+    until_idle(&old).await.unwrap();
+
+    create(&heir, &["New", "--public"]).await;
+    heir.cli_json(&["group", "mirror", &link_of(&old, "Old").await]).await.unwrap();
+    until_mirrored(&heir, "New", 1).await;
+    let summary = heir.cli_json(&["group", "mirror", "Old", "--take-over"]).await.unwrap();
+    assert_eq!(summary["to_copy"]["videos"], 1, "{summary}");
+    heir.until("both versions are copied", async || Ok(count_captures(&heir).await? == 4)).await.unwrap();
+    until_mirrored(&heir, "New", 1).await;
+    old.stop().await.unwrap();
+    until_idle(&heir).await.unwrap();
+    assert_eq!(count_captures(&heir).await.unwrap(), 4, "no version is copied twice");
 }
 
 async fn start(fixture: &Fixture) -> (Node, TempDir) {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use horahora_ledger::{
     changed_videos::Scope,
     curation::{self, Wanted},
+    donations,
     group_mirrors::{
         self, Mirror,
         rows::{self, TAKEN_SUBSCRIPTIONS},
@@ -106,6 +107,8 @@ fn details_to_request(
         }
     };
     let is_due = matches!(select(catalogue, mirror, video)?, Selection::Needed(_))
+        // A download does not bring back a further version.
+        && (!catalogue.captures.has_media_in(video, group)? || donations::awaits_verified_in(catalogue, video, group)?)
         && details.is_bounded()
         && !wanted::was_restricted(&deps.store, &video.id)?
         && !additions::is_excluded(deps, group, video)?

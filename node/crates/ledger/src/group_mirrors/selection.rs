@@ -4,20 +4,22 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp,
     group::GroupId,
     group_mirror::{Original, Terms},
+    limits,
     moderation::{Action, Target},
 };
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{CaptureRow, VideoRow},
+    tables::{CaptureRow, ManifestSummary, VideoRow},
 };
 
 use super::{
     Mirror, adoption, decisions, fate,
     rows::{self, HOLDS, OFFERS, TAKE_BACKS, Topic},
     rules::{Choice, Fate, allowed_since},
+    takeover::is_taken_over,
 };
 use crate::{
-    catalogue::Catalogue,
+    catalogue::{Catalogue, is_same_length},
     donations,
     group_measures::wider_targets,
     objections::{Objection, objection, objection_for_mirrors},
@@ -30,7 +32,7 @@ use crate::{
 pub enum Selection {
     /// The source has no media of it, or the mirror includes only other tags and creators.
     Outside,
-    /// The mirroring group has it, from any source.
+    /// The mirroring group has it, from any source. After a takeover, it has each version that it may copy.
     Present,
     /// One of the two groups, or the author, does not allow the copy.
     Withheld,
@@ -50,6 +52,26 @@ pub struct Candidate {
 
 /// The state of a video in a mirror.
 pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Result<Selection, StoreError> {
+    let takes_all_versions = is_taken_over(catalogue, &mirror.group, &mirror.start.source)?;
+    select_versions(catalogue, mirror, video, takes_all_versions)
+}
+
+/// The state that a video has once the group has taken over the mirror's source.
+pub fn select_for_takeover(
+    catalogue: &Catalogue,
+    mirror: &Mirror,
+    video: &VideoRow,
+) -> Result<Selection, StoreError> {
+    select_versions(catalogue, mirror, video, true)
+}
+
+/// One version is enough while the source stores the others. After a takeover, they would end with the source.
+fn select_versions(
+    catalogue: &Catalogue,
+    mirror: &Mirror,
+    video: &VideoRow,
+    takes_all_versions: bool,
+) -> Result<Selection, StoreError> {
     let source = &mirror.start.source;
     if !mirror.includes(video) {
         return Ok(Selection::Outside);
@@ -78,10 +100,15 @@ pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Resul
             }
         });
     }
-    if catalogue.captures.has_in(video, &mirror.group, &Batch::default())?
-        && !(replaces_donation && donations::awaits_verified_in(catalogue, video, &mirror.group)?)
-    {
-        return Ok(Selection::Present);
+    let is_present = catalogue.captures.has_in(video, &mirror.group, &Batch::default())?
+        && !(replaces_donation && donations::awaits_verified_in(catalogue, video, &mirror.group)?);
+    if is_present {
+        let missing =
+            if takes_all_versions { missing_versions(catalogue, mirror, video)? } else { Vec::new() };
+        if missing.is_empty() {
+            return Ok(Selection::Present);
+        }
+        offered.retain(|(capture, ..)| missing.contains(capture));
     }
     let is_rejected = objection(catalogue, &mirror.group, video)? >= Some(Objection::Unwanted);
     // A mirror keeps the first version that it copies, so it waits until it may have the newest.
@@ -99,7 +126,49 @@ pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Resul
             candidates.push(Candidate { manifest, author, original, terms });
         }
     }
-    Ok(if candidates.is_empty() { Selection::Withheld } else { Selection::Needed(candidates) })
+    Ok(match (candidates.is_empty(), is_present) {
+        (false, _) => Selection::Needed(candidates),
+        (true, true) => Selection::Present,
+        (true, false) => Selection::Withheld,
+    })
+}
+
+/// The verified captures of the source's current versions that have a holder, and whose files the mirroring group lacks.
+fn missing_versions(
+    catalogue: &Catalogue,
+    mirror: &Mirror,
+    video: &VideoRow,
+) -> Result<Vec<Cid>, StoreError> {
+    // A further capture would be ignored, and copied again for ever.
+    if video.captures.len() >= limits::CAPTURES_SHOWN {
+        return Ok(Vec::new());
+    }
+    let (mut own, mut others) = (Vec::new(), Vec::new());
+    for (capture, row) in catalogue.captures.of(video)? {
+        let summary = catalogue.captures.last_summary(&capture, &row)?;
+        if row.groups.contains(&mirror.group) {
+            own.push(summary);
+        } else if summary.donation.is_none() && !summary.is_unverified {
+            others.push((capture, summary));
+        }
+    }
+    // The files are compared, because a copy can have another standing than its original, and then is a version of its own.
+    others.retain(|(_, other)| !own.iter().any(|one| has_same_files(one, other)));
+    let mut missing = Vec::new();
+    if others.is_empty() {
+        return Ok(missing);
+    }
+    for version in catalogue.captures.versions(video)? {
+        if catalogue.holdings.is_stored(&version)? || !catalogue.reported_holders(&version).is_empty() {
+            missing.extend(others.iter().map(|(capture, _)| *capture).filter(|capture| version.has(capture)));
+        }
+    }
+    Ok(missing)
+}
+
+/// A file that was cut off can have the same first blob as the complete one.
+fn has_same_files(one: &ManifestSummary, other: &ManifestSummary) -> bool {
+    one.original == other.original && is_same_length(one.summary.duration_ms, other.summary.duration_ms)
 }
 
 /// The first capture of the chain of copies that ends with this capture of `group`. `None` if it must not be copied further.

@@ -9,7 +9,7 @@ use horahora_ledger::{
     group_mirrors::{
         Mirror,
         rows::{self, TAKEN_SUBSCRIPTIONS},
-        selection::{Selection, select},
+        selection::{Candidate, Selection, select_for_takeover},
         takeover::{is_taken_over, subscription_mark},
     },
     objections::objection,
@@ -240,7 +240,7 @@ impl<'a> Survey<'a> {
             let reason = if refusal == Refusal::Deleted { DELETED } else { NOT_SHOWN };
             self.reject(Step::Fetch, Subject::Video(video.id.clone()), Timestamp::default(), reason)?;
         }
-        let selection = select(catalogue, self.mirror, video)?;
+        let selection = select_for_takeover(catalogue, self.mirror, video)?;
         if selection == Selection::Outside {
             return Ok(());
         }
@@ -249,10 +249,21 @@ impl<'a> Survey<'a> {
             self.found.withheld += 1;
             return Ok(());
         }
-        self.count(video, is_present)?;
+        match selection {
+            Selection::Needed(candidates) if is_present => self.count_versions(video, &candidates)?,
+            _ => self.count(video, is_present)?,
+        }
         if refusal.is_none() && objection(catalogue, &self.group, video)?.is_none() {
             self.add_exceptions(video, is_present)?;
         }
+        Ok(())
+    }
+
+    /// Counts a video of which the group has only some versions.
+    fn count_versions(&mut self, video: &VideoRow, candidates: &[Candidate]) -> Result<(), StoreError> {
+        let mut versions = self.deps.catalogue.captures.versions(video)?;
+        versions.retain(|version| candidates.iter().any(|one| version.has(&one.terms.copied)));
+        self.found.to_copy.add(versions.iter().map(|version| version.bytes).fold(0, u64::saturating_add));
         Ok(())
     }
 
