@@ -127,6 +127,8 @@ pub struct AudienceView {
 #[derive(Debug, Clone, Default)]
 pub struct KeptVideos {
     pub text: String,
+    /// The consequence of adding them.
+    pub why: String,
     /// ID, address and title of the first videos.
     pub videos: Vec<(String, String, String)>,
     /// Number of further videos.

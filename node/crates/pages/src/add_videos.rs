@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use crate::watch_path;
 
-/// Maximum number of videos in one question. The search is the better way to choose among more.
+/// Maximum number of videos in one question, unless they are home videos. The search is the better way to choose among more.
 const MAX_LISTED: usize = 50;
 
 /// The videos that the user has confirmed.
@@ -57,8 +57,8 @@ pub(crate) async fn add_videos(
         Ok(added) => added,
         Err(error) => return Ok(GroupForms { problem: Some(error.page_text()), ..forms }),
     };
-    let rows_of = |videos: &[VideoId]| -> Vec<_> {
-        let rows = videos.iter().take(MAX_LISTED).filter_map(|id| visibility.video(viewer, id).ok()?);
+    let rows_of = |videos: &[VideoId], limit: usize| -> Vec<_> {
+        let rows = videos.iter().take(limit).filter_map(|id| visibility.video(viewer, id).ok()?);
         rows.map(|row| {
             let title = if row.title.is_empty() { row.id.to_string() } else { row.title.clone() };
             (row.id.to_string(), watch_path(&row), title)
@@ -69,10 +69,12 @@ pub(crate) async fn add_videos(
     let subscriptions =
         subscriptions.map(|(id, title)| (id.to_string(), format!("/archive/{id}"), title.clone()));
     let personal: &[VideoId] = if replies.skips_personal { &[] } else { &added.kept_personal };
+    // "Add all" must not share a home video that the page has not shown.
+    let listed_personal = rows_of(personal, MAX_LISTED.max(added.home_videos));
     for (count, listed, text, reply) in [
         (
             added.kept_from_sites.len(),
-            rows_of(&added.kept_from_sites),
+            rows_of(&added.kept_from_sites, MAX_LISTED),
             tr("group-kept-from-sites"),
             "from_sites",
         ),
@@ -82,11 +84,13 @@ pub(crate) async fn add_videos(
             tr("group-kept-subscriptions"),
             "subscriptions",
         ),
-        (personal.len(), rows_of(personal), tr("group-kept-personal"), "personal"),
+        (personal.len(), listed_personal, tr("group-kept-personal"), "personal"),
     ] {
         let label = if view.group.public { tr("audience-add-public") } else { tr("audience-add") };
+        let why = if view.group.public { tr("group-kept-why-public") } else { tr("group-kept-why") };
         forms.kept.extend((count > 0).then(|| KeptVideos {
             text: text.with("n", count).into(),
+            why: why.into(),
             more: count - listed.len(),
             videos: listed,
             action: format!("/groups/{}/bring", view.id),
@@ -94,7 +98,8 @@ pub(crate) async fn add_videos(
             label: label.with("name", &view.name).into(),
         }));
     }
-    let changed: Vec<_> = rows_of(&added.kept_unconfirmed).into_iter().map(|(_, _, title)| title).collect();
+    let changed: Vec<_> =
+        rows_of(&added.kept_unconfirmed, MAX_LISTED).into_iter().map(|(_, _, title)| title).collect();
     if !changed.is_empty() {
         forms.problem = Some(tr("group-kept-unconfirmed").with("titles", changed.join(", ")).into());
     }

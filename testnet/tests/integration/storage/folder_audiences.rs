@@ -44,6 +44,32 @@ async fn audiences(node: &Node) -> String {
 }
 
 #[tokio::test]
+async fn add_all_lists_every_home_video_before_old_downloads() {
+    // One more than the page lists of other videos.
+    const HOME_VIDEOS: usize = 51;
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path();
+    write(&fixture, dir, "Downloads/Song [sm40101]", "song").await;
+    write(&fixture, dir, "Family/Birthday [sm40102]", "birthday").await;
+    for number in 1..HOME_VIDEOS {
+        let name = format!("Birthday {number}");
+        write(&fixture, dir, &format!("Family/{name}"), &name).await;
+    }
+    import_folder(&node, &dir.join("Family"), &["--household"]).await;
+    import_folder(&node, &dir.join("Downloads"), &[]).await;
+    let group = create_group(&node, &["Keepers", "--public"]).await;
+
+    let admin = Browser::admin(&node).await;
+    let page = admin.form(&format!("/groups/{group}/bring"), &[]).await.html().await;
+    assert_eq!(page.matches("name=\"video\" value=\"upload:").count(), HOME_VIDEOS - 1, "{page}");
+    for text in ["value=\"niconico:sm40102\"", "Not listed: 1.", "everybody could watch them"] {
+        assert!(page.contains(text), "{text}: {page}");
+    }
+}
+
+#[tokio::test]
 async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
     let fixture = fixture().await.unwrap();
     let mut node = start(&fixture).await;

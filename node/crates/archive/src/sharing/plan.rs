@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use horahora_ledger::{
     apply::requests::{is_local, options_of},
+    audiences::Choice,
     catalogue::Transaction,
     keeping,
 };
@@ -17,7 +18,7 @@ use horahora_storage::{
 use horahora_system::secrets::has_secret;
 
 use super::{Sharing, moves};
-use crate::audience::{Confirmed, Consent, Protection, Target};
+use crate::audience::{Confirmed, Consent, Protection, Target, has_public_original};
 
 /// The videos that a user has confirmed for a group.
 #[derive(Debug, Clone)]
@@ -50,6 +51,8 @@ pub struct Added {
     pub personal: Vec<VideoId>,
     /// The personal videos that stay.
     pub kept_personal: Vec<VideoId>,
+    /// Number of home videos, with which `kept_personal` begins. They have no site, or a user chose Household for them.
+    pub home_videos: usize,
     /// The videos that stay because they are marked private, or because the group is public and they are not.
     pub kept_private: Vec<VideoId>,
     /// The videos that stay because their new version is not confirmed.
@@ -111,7 +114,10 @@ impl Plan<'_> {
         let (sharing, id) = (self.sharing, video.id.clone());
         let mut tx = Transaction::begin(&sharing.store);
         let protection = sharing.audience.records().protection(&id)?;
-        let is_personal = sharing.audience.records().facts(&id)?.is_personal;
+        let facts = sharing.audience.records().facts(&id)?;
+        let is_personal = facts.is_personal;
+        let is_home_video = !has_public_original(&id, &video.url)
+            || (facts.choice == Choice::Private && !facts.marks_only_files);
         let needs_answer = protection != Protection::None
             || self.would_publish(&sharing.audience.records().own_groups(video)?);
         let consent = match &self.replies {
@@ -152,6 +158,10 @@ impl Plan<'_> {
                 if !confirmed.marked_private =>
             {
                 self.added.kept_private.push(id)
+            }
+            _ if is_home_video => {
+                self.added.kept_personal.insert(self.added.home_videos, id);
+                self.added.home_videos += 1;
             }
             _ => self.added.kept_personal.push(id),
         }
