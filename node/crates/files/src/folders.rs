@@ -85,6 +85,9 @@ struct Row {
     /// The audience before that import.
     #[serde(default)]
     earlier: Option<FileAudience>,
+    /// Whether that audience was Household, and only a default had set it.
+    #[serde(default)]
+    was_kept_by_default: bool,
     #[serde(default)]
     later_files: LaterFiles,
     /// The folders that were at this path. A single file has none.
@@ -119,6 +122,7 @@ impl Row {
             audience,
             named_by: None,
             earlier: None,
+            was_kept_by_default: false,
             later_files,
             identities,
             is_superseded,
@@ -198,9 +202,9 @@ pub fn record(
     let kept = last.as_ref().map(|row| row.audience);
     let audience =
         kept.filter(|kept| named_by.is_none() && *kept != FileAudience::Unchosen).unwrap_or(folder.audience);
-    let earlier = match last.as_ref().filter(|row| row.named_by == named_by) {
-        Some(repeated) => repeated.earlier,
-        None => Some(audience_at(store, &folder.path)?),
+    let (earlier, was_kept_by_default) = match last.as_ref().filter(|row| row.named_by == named_by) {
+        Some(repeated) => (repeated.earlier, repeated.was_kept_by_default),
+        None => (Some(audience_at(store, &folder.path)?), is_kept_by_default(store, &folder.path)?),
     };
     batch.put(
         &FOLDERS,
@@ -208,6 +212,7 @@ pub fn record(
         &Row {
             named_by,
             earlier,
+            was_kept_by_default,
             is_superseded: false,
             is_forgotten: false,
             ..Row::new(folder.is_in_place, audience, last)
@@ -295,6 +300,20 @@ pub fn revert(store: &Store, import: &Cid) -> Result<(), StoreError> {
 pub fn was_public(store: &Store, folder: &Path) -> Result<bool, StoreError> {
     let earlier = store.get(&FOLDERS, key(folder))?.and_then(|row| row.earlier);
     Ok(matches!(earlier, Some(FileAudience::Everybody(_))))
+}
+
+/// Whether only a default kept a folder in the household before its last import.
+pub fn was_kept_by_default(store: &Store, folder: &Path) -> Result<bool, StoreError> {
+    Ok(store.get(&FOLDERS, key(folder))?.is_some_and(|row| row.was_kept_by_default))
+}
+
+fn is_kept_by_default(store: &Store, path: &Path) -> Result<bool, StoreError> {
+    for folder in path.ancestors() {
+        if store.get(&FOLDERS, key(folder))?.is_some_and(|row| row.is_chosen()) {
+            return Ok(false);
+        }
+    }
+    Ok(audience_at(store, path)? == FileAudience::Household)
 }
 
 /// Whether this request is the last import of a folder, and the user named its audience.
@@ -410,6 +429,24 @@ mod tests {
         record(store, &folder, is_named.then(|| Cid::of(Codec::DagCbor, path.as_bytes())), &mut batch)
             .unwrap();
         store.write(batch).unwrap();
+    }
+
+    #[test]
+    fn a_named_import_knows_whether_only_a_default_kept_its_folder() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let friends = Friends(Cid::of(Codec::DagCbor, b"friends"));
+        import(&store, "/downloads", Household, false);
+        import(&store, "/family", Household, true);
+        import(&store, "/family/2019", Household, false);
+        for (path, expected) in
+            [("/downloads/songs", true), ("/downloads", true), ("/family/2019", false), ("/new", false)]
+        {
+            for _ in 0..2 {
+                import(&store, path, friends, true);
+                assert_eq!(was_kept_by_default(&store, Path::new(path)).unwrap(), expected, "{path}");
+            }
+        }
     }
 
     #[test]

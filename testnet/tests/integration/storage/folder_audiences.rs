@@ -70,6 +70,26 @@ async fn add_all_lists_every_home_video_before_old_downloads() {
 }
 
 #[tokio::test]
+async fn naming_a_group_shares_the_downloads_that_only_a_default_has_kept() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path();
+    for path in ["Song [sm40101]", "Chosen [sm40102]", "Inner/Inner [sm40103]", "birthday"] {
+        write(&fixture, dir, path, path.trim_start_matches("Inner/")).await;
+    }
+    import_folder(&node, &dir.join("Inner"), &[]).await;
+    import_folder(&node, dir, &[]).await;
+    import_folder(&node, &dir.join("Chosen [sm40102].mp4"), &["--household"]).await;
+    create_group(&node, &["Keepers", "--public"]).await;
+
+    import_folder(&node, dir, &["--group", "Keepers"]).await;
+    until_visibility(&node, "niconico:sm40101", "public").await;
+    let found = audiences(&node).await;
+    assert_eq!(found.matches(": private").count(), 3, "{found}");
+}
+
+#[tokio::test]
 async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
     let fixture = fixture().await.unwrap();
     let mut node = start(&fixture).await;

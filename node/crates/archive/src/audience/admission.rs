@@ -165,6 +165,21 @@ impl Admissions<'_> {
         Ok(Admission { group, chosen: None })
     }
 
+    /// Admits a stored file whose folder only a default has kept in the household, and which the user now imports for a group.
+    /// Home videos stay, because only the files of a site's videos get the mark that this ends.
+    pub fn admit_kept(self, file: NewFile<'_>, tx: &mut Transaction) -> Result<Admission, StoreError> {
+        let records = self.0.records();
+        if let Some(group) = file.choice.audience.group().filter(|_| file.choice.is_named)
+            && records.facts_after(tx, file.video)?.marks_only_files
+            && records.protection(file.video)? == Protection::MarkedPrivate
+            && !self.0.withdrawn(&group).has_video(file.video)?
+            && records.widen(file.video, &group, (Action::Import, Consent::Named), tx)?
+        {
+            return Ok(Admission { group, chosen: Some(group) });
+        }
+        self.admit(file, tx)
+    }
+
     /// Whether a private audience of a file applies to its video. Sharing a video would also share a further file of it.
     fn can_narrow(self, file: NewFile<'_>) -> Result<bool, StoreError> {
         Ok(file.choice.is_named

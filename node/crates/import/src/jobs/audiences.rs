@@ -23,7 +23,7 @@ use horahora_ledger::{
     keeping::{self, Request},
     losses, sole_viewers,
 };
-use horahora_protocol::{VideoId, group::GroupId};
+use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_storage::{
     db::Batch,
     tables::{Failure, RequestRow, SUMMARIES, summary_key},
@@ -44,6 +44,9 @@ pub(super) struct FolderAudiences {
     choice: FileChoice,
     /// Whether the folder was public before this import.
     was_public: bool,
+    /// Whether only a default kept the folder in the household before this import.
+    was_kept_by_default: bool,
+    id: Cid,
     /// Whether the import is of one file.
     is_single: bool,
     request: Request,
@@ -53,6 +56,8 @@ pub(super) struct FolderAudiences {
     is_unconfirmed: bool,
     /// The files that stay in the household only until the admin confirms.
     held: Mutex<BTreeMap<PathBuf, Hold>>,
+    /// The stored files that only the folder's default has kept in the household.
+    kept: Mutex<HashSet<PathBuf>>,
 }
 
 impl FolderAudiences {
@@ -66,6 +71,8 @@ impl FolderAudiences {
             deps: deps.clone(),
             choice: FileChoice { audience, is_named },
             was_public: folders::was_public(&deps.store, dir.components().as_path())?,
+            was_kept_by_default: folders::was_kept_by_default(&deps.store, dir.components().as_path())?,
+            id: request.id,
             is_single,
             request: keeping::request_of(request, deps.me()),
             is_automatic,
@@ -74,6 +81,7 @@ impl FolderAudiences {
                 .admissions()
                 .is_unconfirmed(dir.components().as_path(), audience)?,
             held: Mutex::default(),
+            kept: Mutex::default(),
         })
     }
 
@@ -243,9 +251,12 @@ impl FolderAudiences {
         if !self.is_private_copy(video, choice)? {
             video.found.files.media.iter().for_each(|path| folders::set_video_at(path, &video.id, tx));
         }
-        let admission = self.deps.audience.admissions().admit(self.file(video, choice), tx)?;
         let store = &self.deps.store;
         let file = first_file(&video.found);
+        let (admissions, new_file) = (self.deps.audience.admissions(), self.file(video, choice));
+        let was_kept = self.kept.lock().remove(file);
+        let admission =
+            if was_kept { admissions.admit_kept(new_file, tx)? } else { admissions.admit(new_file, tx)? };
         folders::note_taken(store, file, tx)?;
         match self.held.lock().get(file) {
             Some(hold) => held::add(&video.id, file, *hold, tx),
@@ -325,6 +336,9 @@ impl FolderAudiences {
         let file = first_file(&video.found);
         let (limit, hold) = self.limits_of(file, paths)?;
         choice = limit.map_or(choice, |limit| choice.within(limit));
+        if hold.is_none() && choice.is_named && self.is_kept_by_default(video)? {
+            self.kept.lock().insert(file.to_owned());
+        }
         // A file that adds nothing, or that no group would get, needs no question.
         if let Some(hold) = hold.filter(|_| !video.is_archived && !choice.audience.is_private()) {
             let is_held = held::of(store, &video.id)?.is_some();
@@ -336,6 +350,17 @@ impl FolderAudiences {
             }
         }
         Ok(choice)
+    }
+
+    /// Whether a file was stored from its path while the folder had only its default audience.
+    fn is_kept_by_default(&self, video: &Identified) -> Result<bool, Failure> {
+        let Deps { catalogue, store, .. } = &*self.deps;
+        Ok(self.was_kept_by_default
+            && video.original.is_some()
+            && folders::video_at(store, first_file(&video.found))?.as_ref() == Some(&video.id)
+            && held::of(store, &video.id)?.is_none()
+            // If an earlier run of this import has left the video in the household, the default was not the reason.
+            && catalogue.video(&video.id)?.is_some_and(|row| !row.requests.contains(&self.id)))
     }
 
     /// Whether the group that would get a file has it already from this node.
