@@ -179,6 +179,20 @@ async fn an_upload_has_its_time_of_recording_and_can_fill_a_failed_download() {
 }
 
 #[tokio::test]
+async fn an_upload_for_a_named_group_fills_its_failed_default_download() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let group = node.cli_json(&["group", "create", "Keepers", "--public"]).await.unwrap();
+    let request = node.request("https://www.nicovideo.jp/watch/sm90").await.unwrap();
+    node.settled(&request, &["gone"]).await.unwrap();
+
+    let (admin, bytes) = (Browser::admin(&node).await, fixture.tiny_file("Old song").await.unwrap());
+    upload_named(&admin, ("Old song [sm90].mp4", "Old song"), &id(&group), &bytes).await;
+    let song = titled(&node, "Old song").await;
+    assert_eq!((&song["id"], &song["visibility"]), (&json!("niconico:sm90"), &json!("public")));
+}
+
+#[tokio::test]
 async fn paths_and_corrections_outlast_a_restore_and_paths_reach_no_member() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let mut owner = start(&fixture, &dir.path().join("owner"), &[]).await;

@@ -2,8 +2,8 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{apply::requests::is_local, catalogue::Transaction, lending};
-use horahora_protocol::VideoId;
+use horahora_ledger::{apply::requests::is_local, audiences::Choice, catalogue::Transaction, lending};
+use horahora_protocol::{VideoId, group::GroupId};
 use horahora_sources::{Fetched, Ingest, Login};
 use horahora_storage::{
     db::Batch,
@@ -64,6 +64,8 @@ impl Privacy {
         // The audience of a file has been decided by its import.
         defaults
             .retain(|default| groups.contains(&default.group) || Occasion::of_new(job) == Occasion::Download);
+        let of_file = self.chosen_for_file(id, job)?;
+        defaults.retain(|default| !of_file.contains(&default.group));
         // A further capture does not change what the first one has shown.
         let is_first =
             self.deps.catalogue.captures.authored(&video)?.iter().all(|(_, row)| row.revisions.is_empty());
@@ -122,6 +124,17 @@ impl Privacy {
         }
         tx.put_video(&video);
         tx.commit().map_err(local_io)
+    }
+
+    /// The groups that a person chose for the file of a job. An upload has no request that could record them.
+    fn chosen_for_file(&self, id: &VideoId, job: &JobRow) -> Result<Vec<GroupId>, Failure> {
+        let audience = &self.deps.audience;
+        let mut groups = if is_local(&job.url) { audience.planned(id, &job.url)? } else { Vec::new() };
+        // The setting `publish` also plans files for the node's own group, but only if they prove to be public.
+        if audience.records().facts(id)?.choice != Choice::Shared {
+            groups.retain(|group| *group != self.deps.feeds.home());
+        }
+        Ok(groups)
     }
 
     /// Queues another guest check, which can undo only what the missing response causes.
