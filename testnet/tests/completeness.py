@@ -195,6 +195,19 @@ def check_bilibili_media() -> None:
         check(bilibili({'/x/player/pagelist': refusal}, videos=3), {'video': 'rate_limited'}, 0)
 
 
+def check_failing_requests() -> None:
+    """A site can move any of its APIs. Only the first request is about the link itself, and the node probes another video for that."""
+    for url, routes in [(canned.NICONICO_URL, canned.niconico_routes(0, lambda body: canned.niconico_page(0, [], body))),
+                        (canned.BILIBILI_URL, canned.bilibili_routes()), (canned.EPISODE_URL, canned.bilibili_routes())]:
+        _, *later = dict.fromkeys(paths(canned.fetch(PLUGINS, url, routes)))
+        assert later, url
+        for path in later:
+            for status in 400, 403, 404, 410, 503:
+                result = canned.fetch(PLUGINS, url, {**routes, path: (status, {'meta': {'status': status, 'errorCode': 'NOT_FOUND'}})})
+                assert result.missing.get('video') != 'gone', (url, path, status)
+    assert bilibili({'/video/BV1': 404}).missing == {'video': 'gone'}
+
+
 def check_previews() -> None:
     for seconds, missing, danmaku in (60, {'video': 'login'}, 0), (4, {}, 100):
         check(bilibili({}, is_upower_exclusive=True, pages=[{'cid': 7, 'part': '', 'duration': seconds}]), missing, danmaku)
@@ -239,5 +252,6 @@ check_bilibili_union()
 check_bilibili_episodes()
 check_bilibili_comments()
 check_bilibili_media()
+check_failing_requests()
 check_previews()
 check_youtube()

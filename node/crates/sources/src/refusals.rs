@@ -29,6 +29,8 @@ const FIRST_UNCLEAR: Table<Timestamp> = Table::named("meta");
 const UNCLEAR_PREFIX: &[u8] = b"local/unclear/";
 /// Time for which a successful probe stands for further ones, so that a list of refused videos does not double the requests.
 const PROBE_VALID_MS: u64 = 60_000;
+/// Number of missing videos in a row from which the site is probed. Single ones are common, and get no further request.
+const MISSING_BEFORE_PROBE: u32 = 3;
 
 /// The facts that outlast one request. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -40,11 +42,19 @@ pub(crate) struct RefusalRecords {
     denied_media: Arc<Mutex<BTreeMap<String, String>>>,
     /// The last link of each site that failed with a network or server error since the last successful request.
     unreached: Arc<Mutex<BTreeMap<String, String>>>,
+    /// The number of each site's missing videos since its last successful request for a video.
+    missing: Arc<Mutex<BTreeMap<String, u32>>>,
 }
 
 impl RefusalRecords {
     pub(crate) fn new(store: Store) -> Self {
-        Self { store, probed: Arc::default(), denied_media: Arc::default(), unreached: Arc::default() }
+        Self {
+            store,
+            probed: Arc::default(),
+            denied_media: Arc::default(),
+            unreached: Arc::default(),
+            missing: Arc::default(),
+        }
     }
 
     /// The time from which another unclear answer confirms the first one.
@@ -71,6 +81,8 @@ enum Probe {
     Works,
     Blocked,
     Unreachable,
+    /// Even the site's old and famous video is missing.
+    Missing,
     /// There is no such video, or its failure may be its own.
     Unclear,
 }
@@ -83,6 +95,9 @@ impl Refusals<'_> {
     pub(crate) fn note_success(self, url: &str, kind: RequestKind) -> Result<(), Failure> {
         let is_video = kind > RequestKind::List;
         self.0.refusals.unreached.lock().remove(&site::domain(url));
+        if is_video {
+            self.0.refusals.missing.lock().remove(&site::domain(url));
+        }
         if kind == RequestKind::Media {
             self.0.refusals.denied_media.lock().remove(&site::domain(url));
         }
@@ -136,11 +151,36 @@ impl Refusals<'_> {
                 if !self.follows_other_failure(url) || self.probe(url).await != Probe::Unreachable {
                     return failure;
                 }
-                self.0.pace.start_outage_pause(&self.0.options(), url);
-                Failure { went_on: failure.went_on, ..reworded(&failure, Code::Outage, OUTAGE) }
+                self.pause_for_outage(url, &failure)
+            }
+            // A site that has moved its API responds as if all videos were deleted.
+            Code::Gone if kind > RequestKind::List => {
+                if self.count_missing(url) < MISSING_BEFORE_PROBE {
+                    return failure;
+                }
+                match self.probe(url).await {
+                    Probe::Works | Probe::Unclear => return failure,
+                    Probe::Missing => self.0.tools.outdated(),
+                    // Another job may have paused the site meanwhile.
+                    Probe::Blocked | Probe::Unreachable => {}
+                }
+                self.pause_for_outage(url, &failure)
             }
             _ => failure,
         }
+    }
+
+    fn pause_for_outage(self, url: &str, failure: &Failure) -> Failure {
+        self.0.pace.start_outage_pause(&self.0.options(), url);
+        Failure { went_on: failure.went_on, ..reworded(failure, Code::Outage, OUTAGE) }
+    }
+
+    /// Records a missing video. Returns the number of such videos in a row.
+    fn count_missing(self, url: &str) -> u32 {
+        let mut missing = self.0.refusals.missing.lock();
+        let count = missing.entry(site::domain(url)).or_default();
+        *count = count.saturating_add(1);
+        *count
     }
 
     fn pause(self, url: &str, kind: RequestKind, failure: Failure) -> Failure {
@@ -190,6 +230,7 @@ impl Refusals<'_> {
                 _ if is_block => Probe::Blocked,
                 // Another job may have paused the site meanwhile.
                 Code::Transient | Code::Budget | Code::Outage => Probe::Unreachable,
+                Code::Gone if tested.is_some() => Probe::Missing,
                 _ => Probe::Unclear,
             };
         }

@@ -35,6 +35,20 @@ async fn invalid_links_are_refused_immediately() {
 }
 
 #[tokio::test]
+async fn a_site_that_misses_all_videos_has_an_outage() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    fixture.set_error("sm8628149", Some("removed"));
+    for id in ["sm501", "sm502", "sm503"] {
+        fixture.set_error(id, Some("removed"));
+        node.request(&format!("https://www.nicovideo.jp/watch/{id}")).await.unwrap();
+    }
+    let is_paused =
+        async || Ok(node.get_as_admin("/api/v1/requests").await?.to_string().contains("The site is down"));
+    node.until("the site has an outage", is_paused).await.unwrap();
+}
+
+#[tokio::test]
 async fn site_refusals_get_their_code_and_reason() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();

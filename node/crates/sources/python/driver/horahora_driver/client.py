@@ -67,7 +67,7 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
     paced = True
     is_preview = False
     announced_start: float | None = None
-    # Whether the site has sent the title of the video, even if it refuses to play it.
+    # Whether the site has sent the title or the page of the video, even if it refuses to play it.
     has_details = False
     # The last error that `ignoreerrors` let pass.
     ignored: BaseException | None = None
@@ -168,7 +168,7 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
             if ie_key in PREVIEWS:
                 watch_previews(self, extractor, PREVIEWS[ie_key])
             if ie_key == 'Niconico':
-                watch_niconico(extractor)
+                watch_niconico(self, extractor)
             if ie_key == 'Youtube':
                 watch_youtube(self, extractor)
         return extractor

@@ -102,6 +102,9 @@ def report_failure(ydl: 'Paced', error: BaseException, url: str) -> None:
     elif kind == 'extractor_broken' and (request := failed_request(ydl.warnings)):
         # Extractors go on after a failed request, and then miss its data.
         kind, message = request
+    elif rule.name == 'missing page' and ydl.has_details:
+        # The video exists, so the site has moved an API.
+        kind = 'extractor_broken'
     is_unclear = kind == 'gone' and bool(UNCLEAR.search(message))
     if is_unclear and ydl.has_details:
         kind, is_unclear = 'forbidden', False

@@ -103,7 +103,7 @@ def watch_previews(ydl: 'Paced', extractor: InfoExtractor, is_preview: Callable[
     extractor._parse_json = read_json
 
 
-def watch_niconico(extractor: InfoExtractor) -> None:
+def watch_niconico(ydl: 'Paced', extractor: InfoExtractor) -> None:
     """Marks a hidden video as private. yt-dlp calls every video public that needs no payment, also one that only its owner gets.
     This is no plugin, because yt-dlp goes on without a plugin whose import fails."""
     parse, extract = extractor._parse_json, extractor.extract
@@ -113,6 +113,7 @@ def watch_niconico(extractor: InfoExtractor) -> None:
         nonlocal is_hidden
         data = parse(*args, **kwargs)
         is_hidden |= bool(utils.traverse_obj(data, ('data', 'video', 'isPrivate', {bool})))
+        ydl.has_details |= bool(utils.traverse_obj(data, ('data', 'video', 'title')))
         return data
 
     def extract_with_availability(url: str) -> Info | None:

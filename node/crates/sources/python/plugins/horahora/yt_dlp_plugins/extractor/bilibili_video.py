@@ -86,10 +86,13 @@ def _extend(base: type) -> None:
                     '_old_archive_ids': [f'bilibili {video["aid"]}_part{parts.index(part) + 1}'] if is_positional else None}
 
         def _download_webpage_handle(self, url: Any, *args: Any, **kwargs: Any) -> Any:
-            if self._page and self.suitable(str(getattr(url, 'url', url))):
+            is_page = self.suitable(str(getattr(url, 'url', url)))
+            if self._page and is_page:
                 page, self._page = self._page, None
                 return page
-            return super()._download_webpage_handle(url, *args, **kwargs)
+            response = super()._download_webpage_handle(url, *args, **kwargs)
+            self._downloader.has_details |= bool(is_page and response)
+            return response
 
         def _download_json(self, url: Any, *args: Any, **kwargs: Any) -> Any:
             if url == f'{API}/x/player/pagelist' and self._has_one_part:
