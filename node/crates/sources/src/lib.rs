@@ -142,7 +142,7 @@ const SAMPLE: usize = 100;
 
 /// An empty file in the folder of a download that has used an account. It outlasts a restart, as the downloaded files do.
 const ACCOUNT_MARK: &str = ".used-account";
-/// A file in the folder of a download for which the site asked a guest to log in.
+/// A file in the folder of a download for which the site asked a guest to log in. It contains the reason.
 const REFUSAL_MARK: &str = ".refused-to-guest";
 
 /// The part of a list to read.
@@ -651,7 +651,8 @@ impl Ingest {
             match download.run(&tools, &access, &known, &progress).await {
                 Err(failure) if guest.is_some() && self.retries_with_login(&failure, url) => {
                     if failure.code == Code::Login {
-                        std::fs::write(download.dir.join(REFUSAL_MARK), b"").map_err(Failure::local)?;
+                        std::fs::write(download.dir.join(REFUSAL_MARK), &failure.reason)
+                            .map_err(Failure::local)?;
                     }
                     (guest, refusal) = (None, Some(failure));
                 }
@@ -667,7 +668,8 @@ impl Ingest {
         if let Ok(DownloadOutcome::Files(files)) = &fetched
             && let Some(info) = files.info.clone()
         {
-            spawn_blocking(move || clean_info(&info))
+            let is_adult = was_refused_as_sensitive(download.dir);
+            spawn_blocking(move || clean_info(&info, is_adult))
                 .await
                 .map_err(Failure::local)?
                 .map_err(Failure::local)?;
@@ -699,11 +701,20 @@ pub fn was_refused_to_guest(dir: &Path) -> bool {
     dir.join(REFUSAL_MARK).exists()
 }
 
+/// yt-dlp sets no age limit for the videos that Niconico refuses to guests as sensitive.
+fn was_refused_as_sensitive(dir: &Path) -> bool {
+    std::fs::read_to_string(dir.join(REFUSAL_MARK)).is_ok_and(|reason| reason.contains("Sensitive content"))
+}
+
 /// yt-dlp records the access data of formats, and the link that it was given or redirected to.
-fn clean_info(info: &Path) -> std::io::Result<()> {
+fn clean_info(info: &Path, is_adult: bool) -> std::io::Result<()> {
     let json = std::fs::read(info)?;
     let mut fields = read_text::json(&json).unwrap_or_default();
-    let json = if formats::keep_listed_fields(&mut fields) {
+    let is_rated = is_adult && fields.is_object();
+    if is_rated {
+        fields["age_limit"] = 18.into();
+    }
+    let json = if formats::keep_listed_fields(&mut fields) || is_rated {
         serde_json::to_vec(&fields)?
     } else {
         // A file that is nested too deeply cannot be parsed.
@@ -718,6 +729,21 @@ fn clean_info(info: &Path) -> std::io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_video_that_niconico_calls_sensitive_gets_an_age_limit() {
+        for (message, expected) in
+            [("Sensitive content, login required", Some(18)), ("Premium members only", None)]
+        {
+            let dir = tempfile::tempdir().unwrap();
+            let info = dir.path().join("media.info.json");
+            std::fs::write(&info, r#"{"id":"sm9","formats":[]}"#).unwrap();
+            std::fs::write(dir.path().join(REFUSAL_MARK), format!("It failed. (sm9: {message})")).unwrap();
+            clean_info(&info, was_refused_as_sensitive(dir.path())).unwrap();
+            let fields = read_text::json(&std::fs::read(&info).unwrap()).unwrap();
+            assert_eq!(fields["age_limit"].as_u64(), expected, "{message}");
+        }
+    }
 
     #[test]
     fn only_files_in_the_folder_of_a_download_are_accepted() {

@@ -1,7 +1,7 @@
 //! Decides whether a video is public on its site. Only the site's own extractor can show that, never a name or a plain link.
 
 use horahora_protocol::VideoId;
-use horahora_sources::availability;
+use horahora_sources::{availability, sites};
 use horahora_system::secrets::has_secret;
 use serde_json::Value;
 
@@ -25,6 +25,8 @@ pub(crate) fn is_public(video: &VideoId, info: &Value, reading: Reading) -> Opti
     }
     match reading {
         Reading::AfterRefusal => Some(false),
+        // On Niconico, yt-dlp derives the field only from payments. Guests are also refused sensitive videos.
+        Reading::Account if video.site() == sites::NICONICO => None,
         _ if info["availability"] == "public" => Some(true),
         Reading::Guest | Reading::SideFile => Some(true),
         Reading::Account => None,
@@ -66,6 +68,8 @@ mod tests {
         let [yes, no] = [Some(true), Some(false)];
         for (id, availability, expected) in [
             ("bilibili:BV1xx411c7mD", None, [yes, None, yes, no]),
+            ("niconico:sm9", Some("public"), [yes, None, yes, yes]),
+            ("niconico:sm9", Some("premium_only"), [no; 4]),
             ("youtube:LisaTurns10", None, [yes, None, yes, no]),
             ("youtube:jNQXAC9IVRw", Some("public"), [yes; 4]),
             ("youtube:jNQXAC9IVRw", Some("unlisted"), [no; 4]),
