@@ -53,8 +53,11 @@ pub(super) async fn end_own_job(
         }
         let until = on_steady_clock(now, ended.not_before);
         let (outcome, verdict) = match ended.state {
-            // A legal block often covers only one country.
-            State::Gone if is_code(Code::Legal) => (Outcome::NotHere, Verdict::NotHere),
+            State::Gone
+                if ended.failure.as_ref().is_some_and(|(code, reason)| may_be_regional(code, reason)) =>
+            {
+                (Outcome::NotHere, Verdict::NotHere)
+            }
             State::Gone | State::Refused => (Outcome::Gone, Verdict::Gone),
             State::NeedsOperator | State::Failed => (Outcome::NotHere, Verdict::NotHere),
             State::Queued | State::Running | State::Waiting | State::Done => {
@@ -76,6 +79,12 @@ pub(super) async fn end_own_job(
         machines.perform_outputs(group).await?;
     }
     Ok(())
+}
+
+/// Whether a member in another country may get a missing video. A legal block often covers only one country, and Bilibili has the
+/// same page for deleted videos and for those that it restricts to a region.
+fn may_be_regional(code: &str, reason: &str) -> bool {
+    code == Code::Legal.name() || reason.contains("deleted or geo-restricted")
 }
 
 /// Publishes an entry in a separate task, because the feed may have to wait until another member vouches for it.
@@ -192,4 +201,17 @@ pub(super) async fn apply_entry(
     }
     machines.perform_outputs(group).await?;
     Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn members_abroad_do_not_end_a_download_for_everybody() {
+        let reason = |message: &str| format!("This video is no longer on the original site. ({message})");
+        assert!(may_be_regional("gone", &reason("BV1: This video may be deleted or geo-restricted.")));
+        assert!(may_be_regional("legal", &reason("HTTP Error 451")));
+        assert!(!may_be_regional("gone", &reason("sm9: Removed by rights-holder request")));
+    }
 }
