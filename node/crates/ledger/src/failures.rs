@@ -1,12 +1,12 @@
 //! The latest reason for which a site has refused a download to another member.
 
 use horahora_protocol::{
-    NodeId, Timestamp,
+    NodeId, Timestamp, VideoId,
     entry::{Entry, Failure, Outcome},
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::Code,
+    tables::{Code, JobKey},
 };
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,12 @@ pub fn of(store: &Store, job: &str) -> Result<Option<Row>, StoreError> {
     store.get(&FAILURES, &key(job))
 }
 
+/// Whether another member has failed to download a video.
+#[must_use]
+pub fn has_video(store: &Store, video: &VideoId) -> bool {
+    matches!(of(store, &JobKey::Capture { video: video.clone() }.text()), Ok(Some(_)))
+}
+
 /// Forgets the failure of a job that a member has done.
 pub fn forget(store: &Store, job: &str) -> Result<(), StoreError> {
     of(store, job)?.map_or(Ok(()), |_| store.derived().remove(&FAILURES, &key(job)))
@@ -44,11 +50,7 @@ pub(crate) fn apply(
 ) -> Result<(), StoreError> {
     let is_final = failure.outcome != Outcome::Later && failure.job.starts_with("capture/");
     let code = serde_json::from_value::<Code>(failure.code.clone().into()).ok().filter(|_| is_final);
-    let is_of_video = |code: &Code| {
-        code.is_withheld()
-            || matches!(code, Code::ExtractorBroken | Code::NotMedia | Code::Damaged | Code::Unsupported)
-    };
-    let Some(code) = code.filter(is_of_video) else {
+    let Some(code) = code.filter(|code| is_of_video(*code)) else {
         return Ok(());
     };
     let (key, written) = (key(&failure.job), Some((entry.at, entry.node)));
@@ -62,6 +64,15 @@ pub(crate) fn apply(
     Ok(())
 }
 
+/// Whether a code describes the video or its site, and not the member that has met it.
+fn is_of_video(code: Code) -> bool {
+    code.is_withheld()
+        || matches!(
+            code,
+            Code::ExtractorBroken | Code::NotMedia | Code::Damaged | Code::Unsupported | Code::Parts
+        )
+}
+
 /// The failures that still count are applied again afterwards.
 pub(crate) fn undo(failure: &Failure, batch: &mut Batch) {
     batch.remove(&FAILURES, &key(&failure.job));
@@ -69,4 +80,14 @@ pub(crate) fn undo(failure: &Failure, batch: &mut Batch) {
 
 fn key(job: &str) -> Vec<u8> {
     [PREFIX, job.as_bytes()].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_without_space_learns_that_a_video_has_parts() {
+        assert_eq!([Code::Parts, Code::Login, Code::DiskFull].map(is_of_video), [true, true, false]);
+    }
 }

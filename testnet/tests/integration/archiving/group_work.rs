@@ -83,6 +83,21 @@ async fn a_member_without_space_names_a_blocked_video_and_tries_it_once_it_has_s
 }
 
 #[tokio::test]
+async fn a_retry_by_a_member_without_space_restarts_the_download_on_the_others() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    form_group(&nodes).await;
+    let [roomy, full] = &nodes;
+    full.cli_json(&["group", "budget", "--set", "0"]).await.unwrap();
+    fixture.set_error("fxt1", Some("geo"));
+    let request = request_in_group(roomy, &format!("{}/fixtube/user/t_2", fixture.site())).await;
+    until_numbers(full, &request, json!({ "archived": 1, "missing": 1, "waiting": 0 })).await;
+    fixture.set_error("fxt1", None);
+    output(full, &["downloads", "retry", &request]).await;
+    until_numbers(roomy, &request, json!({ "archived": 2, "missing": 0 })).await;
+}
+
+#[tokio::test]
 async fn a_list_for_a_group_names_the_household_videos_that_it_leaves_out() {
     let fixture = fixture().await.unwrap();
     let nodes = [Node::at(&fixture).await.unwrap()];

@@ -4,7 +4,7 @@
 //! their request, and applied again in steps when it gets a row.
 
 use horahora_protocol::{
-    Cid,
+    Cid, Timestamp,
     entry::{Body, Entry, Listed, Listing},
     group::GroupId,
     request::RequestStatus,
@@ -12,7 +12,10 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::{Block, ENTRIES, JOBS, JobKey, JobRow, REQUEST_KEYS, REQUESTS, RequestRow, VIDEOS, VideoRow},
+    tables::{
+        Block, Code, ENTRIES, JOBS, JobKey, JobRow, REQUEST_KEYS, REQUESTS, RequestRow, State, VIDEOS,
+        VideoRow,
+    },
 };
 use horahora_system::clock;
 use serde::{Deserialize, Serialize};
@@ -231,7 +234,7 @@ fn add_videos(
         let known: Option<VideoRow> = store.get_after(tx, &VIDEOS, item.video.as_str().as_bytes())?;
         let is_listed = known.as_ref().is_some_and(|video| video.requests.contains(&row.id));
         if !(is_repeat && is_listed || known.is_none() && withdrawn.has_video(&item.video)?) {
-            add_video(catalogue, group, &mut row, item, known, tx)?;
+            add_video(catalogue, entry, &mut row, item, known, tx)?;
         }
     }
     if row.count > before.count {
@@ -271,13 +274,13 @@ fn lacks_wanted_videos(
 
 fn add_video(
     catalogue: &Catalogue,
-    group: &GroupId,
+    entry: &Entry,
     row: &mut RequestRow,
     item: &Listed,
     known: Option<VideoRow>,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let store = &catalogue.store;
+    let (store, group) = (&catalogue.store, &entry.group);
     let now = clock::now();
     let title = item.title.clone().unwrap_or_else(|| item.video.to_string());
     let mut video =
@@ -287,16 +290,37 @@ fn add_video(
     }
     requests::add_video(store, row, &mut video, tx)?;
     introduce(store, &mut video, item.title.as_deref(), item.about.as_ref(), tx)?;
+    let job = JobKey::Capture { video: item.video.clone() };
+    let known_job: Option<JobRow> = store.get_after(tx, &JOBS, job.text().as_bytes())?;
+    // The item of a dead link has no title.
+    if item.title.is_some()
+        && video.manifest.is_none()
+        && let Some(failed) = known_job.as_ref().filter(|job| has_failed_before(job, entry.at.min(now)))
+    {
+        let mut again = failed.clone();
+        (again.state, again.code, again.reason) = (State::Queued, None, None);
+        (again.attempts, again.not_before, again.updated) = (0, Timestamp::default(), now);
+        again.put(tx);
+        (video.state, video.code, video.reason) = (State::Queued, None, None);
+    }
     site_states::mark(store, &mut video, tx)?;
     catalogue.put_video(tx, &video);
-    let job = JobKey::Capture { video: item.video.clone() };
-    let known_job = store.get_after(tx, &JOBS, job.text().as_bytes())?;
     if known_job.as_ref().is_none_or(group_mirrors::gives_way)
         && !catalogue.captures.has_in(&video, group, tx)?
     {
         JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(tx);
     }
     admission::update_video(store, &catalogue.approvals, tx, Some(row), &item.video)
+}
+
+/// Whether a site has refused a download before a member listed its video at `listed_at`. Each member ends its own job, and the
+/// one that retries may have no disk space, so its listing starts the job again for the others.
+fn has_failed_before(job: &JobRow, listed_at: Timestamp) -> bool {
+    job.state.ended()
+        && job.updated < listed_at
+        && job.code.is_some_and(|code| code.is_withheld() || code == Code::ExtractorBroken)
+        && !requests::is_local(&job.url)
+        && group_mirrors::group_of_job(job).is_none()
 }
 
 fn remove_videos(
