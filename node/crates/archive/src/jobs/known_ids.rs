@@ -29,19 +29,28 @@ impl KnownIds {
     }
 
     /// Keeps the id of a video that is known under an id from an older version of yt-dlp, or that was imported before its
-    /// site was known.
-    pub(super) fn use_known_id(&self, item: &mut Item) -> Result<(), StoreError> {
+    /// site was known. `group` gets the listing.
+    pub(super) fn use_known_id(&self, item: &mut Item, group: &GroupId) -> Result<(), StoreError> {
         let earlier = std::mem::take(&mut item.earlier);
         if self.deps.catalogue.video(&item.id)?.is_some() {
             return Ok(());
         }
-        for name in self.earlier_name(&item.id)?.into_iter().chain(earlier) {
+        for name in self.earlier_name_in(&item.id, group)?.into_iter().chain(earlier) {
             if self.deps.catalogue.video(&name)?.is_some() {
                 item.id = name;
                 return Ok(());
             }
         }
         Ok(())
+    }
+
+    /// The id of a file is the hash of its content. Members of a group without that file know the video only by its site's id.
+    fn earlier_name_in(&self, id: &VideoId, group: &GroupId) -> Result<Option<VideoId>, StoreError> {
+        let Some(name) = self.earlier_name(id)? else { return Ok(None) };
+        let Some(video) = self.deps.catalogue.video(&name)? else { return Ok(None) };
+        let has_file = *group == self.deps.audience.local()
+            || self.deps.catalogue.captures.has_in(&video, group, &Batch::default())?;
+        Ok(has_file.then_some(name))
     }
 
     /// Returns the id of a video that was archived before its site was known.

@@ -192,7 +192,7 @@ impl ListingJob {
     ) -> Result<(), Failure> {
         let Some(id) = self.id_in_link(row).await else { return Err(failure) };
         let mut video = Item { earlier: all_ids(&id), ..without_details(id, row.url.clone()) };
-        self.known_ids.use_known_id(&mut video)?;
+        self.known_ids.use_known_id(&mut video, &row.group.unwrap_or_else(|| self.deps.feeds.home()))?;
         // An earlier listing found other ids, such as the parts of the video.
         if row.count > 0 && !is_listed(&self.deps.catalogue, &row.id, &video.id) {
             return Err(failure);
@@ -241,7 +241,7 @@ impl ListingJob {
         mut video: Item,
     ) -> Result<(), Failure> {
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        self.known_ids.use_known_id(&mut video)?;
+        self.known_ids.use_known_id(&mut video, &group)?;
         let mut page = [video];
         self.known_ids.find_uploaded(&mut page, &group)?;
         self.listed.add(key, &page, &group, None).await?;

@@ -54,8 +54,9 @@ impl Selection {
         if let Some(anthology) = &lister.anthology {
             self.anthologies.identify(anthology, page).await?;
         }
+        let group = request.group.unwrap_or_else(|| self.deps.feeds.home());
         for item in page.iter_mut() {
-            self.known_ids.use_known_id(item)?;
+            self.known_ids.use_known_id(item, &group)?;
         }
         self.episodes.identify(request, page, lister)?;
         listed.iter().zip(page).for_each(|(listed, item)| lister.note_other_id(listed, &item.id));
