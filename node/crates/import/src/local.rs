@@ -1,7 +1,7 @@
 //! The files of videos on this computer. Listings, captures and uploads all use them.
 //!
 //! `copies` queues the copies of a video, and `prepare` reads the files of the current one. `known` and `same` recognise files
-//! that are already archived. `info` creates their metadata.
+//! that are already archived. `info` creates their metadata, and `attachments` removes the secrets inside a file.
 
 use std::path::{Path, PathBuf};
 
@@ -9,6 +9,7 @@ use horahora_import_readers::{Field, FoundVideo};
 use horahora_storage::tables::{Code, Failure};
 use horahora_system::read_text;
 
+mod attachments;
 pub(super) mod copies;
 pub(super) mod info;
 pub(super) mod known;

@@ -378,6 +378,52 @@ async fn a_file_archived_before_its_site_was_known_stays_one_video() {
 }
 
 #[tokio::test]
+async fn the_id_of_a_household_file_does_not_replace_the_sites_id_in_a_group() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let node = Node::publishing_all(&fixture).await.unwrap();
+    for name in ["film.mp4", "film [sm9].mp4"] {
+        let file = dir.path().join(name);
+        fs::copy(samples().await.unwrap().join("mini.mp4"), &file).unwrap();
+        let done = node.cli(&["import", file.to_str().unwrap(), "--household"]).await.unwrap();
+        assert!(done.status.success(), "{}", node.log());
+    }
+    let all = node.get_as_admin("/api/v1/videos").await.unwrap();
+    assert_eq!(all["items"].as_array().unwrap().len(), 1, "{all}");
+    let requested = node.archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
+    assert_eq!(requested[0]["id"], "niconico:sm9");
+}
+
+#[tokio::test]
+async fn an_original_lacks_the_secrets_of_its_attached_info_json() {
+    let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[PUBLISH_ALL]).await.unwrap());
+    let (info, folder) = (dir.path().join("info.json"), dir.path().join("films"));
+    let json = json!({
+        "id": "a", "extractor": "niconico", "description": "KEPT", "playlist_id": "SECRET",
+        "formats": [{ "url": "https://a.example/?ip=SECRET", "cookies": "user_session=SECRET" }],
+    });
+    fs::write(&info, json.to_string()).unwrap();
+    fs::create_dir(&folder).unwrap();
+    let mut ffmpeg = tokio::process::Command::new(tools().await.unwrap().ffmpeg);
+    ffmpeg.args(["-v", "error", "-i"]).arg(samples().await.unwrap().join("mini.mp4"));
+    ffmpeg.args(["-c", "copy", "-attach"]).arg(&info).args(["-metadata:s:t", "mimetype=application/json"]);
+    assert!(ffmpeg.arg(folder.join("film.mkv")).status().await.unwrap().success());
+    let before = state_of(&folder);
+    for is_first in [true, false] {
+        let done = node.cli(&["import", folder.to_str().unwrap(), "--public", "--in-place"]).await.unwrap();
+        let output = [&done.stdout, &done.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
+        assert!(done.status.success(), "{output}\n{}", node.log());
+        assert!(!is_first || output.contains("can contain cookies"), "{output}");
+        let all = node.get_as_admin("/api/v1/videos").await.unwrap();
+        assert_eq!(all["items"].as_array().unwrap().len(), 1, "{all}");
+        let path = format!("/media/{}/original/0", all["items"][0]["manifest"].as_str().unwrap());
+        let original = String::from_utf8_lossy(&node.bytes(&path).await.unwrap()).into_owned();
+        assert_eq!(["KEPT", "SECRET"].map(|text| original.contains(text)), [true, false]);
+        assert!(node.play_through(&node.lists(&all["items"][0]).await.unwrap()).await.unwrap() > 0);
+    }
+    assert_eq!(state_of(&folder), before);
+}
+
+#[tokio::test]
 async fn video_imported_by_one_member_is_not_downloaded_by_another() {
     let fixture = fixture().await.unwrap();
     let (before, after) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

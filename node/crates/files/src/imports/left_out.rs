@@ -12,6 +12,8 @@ pub const DELETED: &str = "its video was deleted from this node; import this fil
 /// Reason for a file whose video only an admin may add to the group again.
 pub const GIVEN_UP: &str =
     "an admin of the group has given its video up; import it for the household to keep it";
+/// Note for the files with an attached info.json. Their videos are stored.
+pub const EMBEDDED_SECRETS: &str = "it can contain cookies, a playlist and an IP address, so the node stores its own copy of each such file without them; your files are unchanged, so do not pass them on";
 
 /// Number of the videos that an import has not stored.
 pub fn missing_videos(left: &LeftOut) -> u64 {
@@ -19,11 +21,13 @@ pub fn missing_videos(left: &LeftOut) -> u64 {
     named as u64 + left.unnamed().saturating_sub(left.unnamed_notes)
 }
 
-/// Whether the import is complete all the same: it has only left out subtitles that belong to none of its videos, and videos
-/// that a user has deleted.
+/// Whether the import is complete all the same: it has only left out subtitles that belong to none of its videos, secrets,
+/// and videos that a user has deleted.
 #[must_use]
 pub fn has_only_notes(left: &LeftOut) -> bool {
-    left.first.iter().all(|(_, why)| [WITHOUT_VIDEO, DELETED, GIVEN_UP].contains(&why.as_str()))
+    left.first
+        .iter()
+        .all(|(_, why)| [WITHOUT_VIDEO, DELETED, GIVEN_UP, EMBEDDED_SECRETS].contains(&why.as_str()))
         && missing_videos(left) == 0
 }
 
@@ -68,7 +72,7 @@ pub fn summary(left: &LeftOut) -> Option<String> {
 }
 
 fn is_missing_video(name: &str, why: &str) -> bool {
-    !is_fault(why) && why != DELETED && why != GIVEN_UP && may_be_video(name, why)
+    !is_fault(why) && ![DELETED, GIVEN_UP, EMBEDDED_SECRETS].contains(&why) && may_be_video(name, why)
 }
 
 #[cfg(test)]

@@ -40,7 +40,7 @@ impl Supplements {
     ) -> Result<bool, Failure> {
         let (making, _) = capture_id(self.deps.me(), job);
         let (dir, journal) = self.folders.open(&making)?;
-        let files = self.local_files.prepare(&video.id, &dir).await?;
+        let files = self.local_files.prepare_side_files(&video.id, &dir).await?;
         let link = Some(video.url.as_str()).filter(|link| !link.starts_with("file:"));
         let json = files.info.as_ref().and_then(|info| std::fs::read(info).ok()).unwrap_or_default();
         let additions = find_additions(&self.deps, capture, &files, link, &read_info(&json).0.title).await?;

@@ -20,7 +20,7 @@ use serde_json::{Map, Value, json};
 use super::name;
 
 /// Maximum size of an info.json.
-const INFO_BYTES: u64 = 256 << 20;
+pub(super) const INFO_BYTES: u64 = 256 << 20;
 /// Fields of an info.json that only the node's admin may see.
 const SECRETS: [&str; 3] = ["cookies", "http_headers", "authorization"];
 /// Fields with addresses of media files. Sites sign these for one computer, and some contain its IP address.
@@ -36,13 +36,16 @@ pub(crate) fn clean(info: &Path) -> Result<Value, String> {
     let bytes =
         read_text::read_bytes(info, INFO_BYTES).map_err(|error| format!("it cannot be read: {error}"))?;
     // Damaged fields were reported when the folder was scanned.
-    let (mut fields, _) =
-        damaged_json::object(&bytes).map_err(|error| format!("it cannot be read: {error}"))?;
+    let (fields, _) = damaged_json::object(&bytes).map_err(|error| format!("it cannot be read: {error}"))?;
+    Ok(without_secrets(fields))
+}
+
+pub(super) fn without_secrets(mut fields: Map<String, Value>) -> Value {
     fields.retain(|name, _| !is_about_list(name));
     let mut json = Value::Object(fields);
     remove_secrets(&mut json, true);
     formats::keep_listed_fields(&mut json);
-    Ok(json)
+    json
 }
 
 /// Whether a field describes the list through which the video was downloaded. That list can be private, and its owner is often

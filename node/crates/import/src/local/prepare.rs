@@ -19,7 +19,7 @@ use horahora_archive::{
 use horahora_files::{
     corrections::has_no_site,
     folders::{self, ImportedFolder},
-    imports::IMPORTS,
+    imports::{IMPORTS, left_out::EMBEDDED_SECRETS},
     library::{InPlaceFolder, in_place},
 };
 use horahora_import_readers::{are_parts, are_title, padding};
@@ -31,7 +31,10 @@ use horahora_storage::{db::Batch, tables::Failure};
 use horahora_system::tasks::spawn_blocking;
 use serde_json::{Value, json};
 
-use super::{check_files_exist, copies::WaitingCopies, info, name};
+use super::{attachments, check_files_exist, copies::WaitingCopies, info, known::unreadable, name};
+
+/// All files of an import share one note. A note for each would displace the names of missing videos.
+const ATTACHMENT_NAME: &str = "MKV info.json";
 
 /// Reads and repairs the files of the copy that is being imported.
 #[derive(Debug)]
@@ -47,6 +50,29 @@ impl LocalFiles {
 
     /// Returns the files of a video as if they had just been downloaded. They stay where they are.
     pub(crate) async fn prepare(&self, video: &VideoId, dir: &Path) -> Result<Fetched, Failure> {
+        let mut files = self.prepare_side_files(video, dir).await?;
+        let request = self.copies.copy_of(video, &files.media)?.and_then(|copy| copy.request);
+        files.media = self.joined(self.without_padding(files.media, dir).await?, dir).await?;
+        for file in &mut files.media {
+            if let Some(copy) = self.copy_without_secrets(file, dir).await? {
+                *file = copy;
+                let _changing = self.deps.store.changing();
+                let (row, mut batch) = (video_row(&self.deps.store, video)?, Batch::default());
+                self.copies.leave_out(
+                    &row,
+                    request,
+                    Path::new(ATTACHMENT_NAME),
+                    EMBEDDED_SECRETS,
+                    &mut batch,
+                )?;
+                self.deps.store.write(batch)?;
+            }
+        }
+        Ok(files)
+    }
+
+    /// The same for a video that is archived already. The media files of the result are not fit to be stored.
+    pub(crate) async fn prepare_side_files(&self, video: &VideoId, dir: &Path) -> Result<Fetched, Failure> {
         let row: Option<Fetched> = self.deps.store.get(&IMPORTS, video.as_str().as_bytes())?;
         let mut files = row.ok_or_else(|| local_io("the list of the video's files is missing"))?;
         check_files_exist(&files.media)?;
@@ -117,7 +143,6 @@ impl LocalFiles {
             }
             self.deps.store.write(batch)?;
         }
-        files.media = self.joined(self.without_padding(files.media, dir).await?, dir).await?;
         Ok(files)
     }
 
@@ -163,6 +188,20 @@ impl LocalFiles {
         };
         spawn_blocking(write).await.map_err(local_io)?.map_err(Failure::local)?;
         Ok(clean)
+    }
+
+    /// Copies a media file without the secrets of its attached info.json. `None` if it has none.
+    async fn copy_without_secrets(&self, file: &Path, dir: &Path) -> Result<Option<PathBuf>, Failure> {
+        let path = file.to_owned();
+        let patches = spawn_blocking(move || attachments::find_patches(&path)).await.map_err(local_io)?;
+        let patches = patches.map_err(|error| unreadable(file, &error))?;
+        if patches.is_empty() {
+            return Ok(None);
+        }
+        check_space(&self.deps.disk, file.metadata().map_err(|error| unreadable(file, &error))?.len())?;
+        let (path, copy) = (file.to_owned(), dir.join(name(file)));
+        let write = move || attachments::write_patched(&path, &copy, &patches).map(|()| Some(copy));
+        spawn_blocking(write).await.map_err(local_io)?.map_err(Failure::local)
     }
 
     /// Joins the files of a video if they are consecutive parts of it.
