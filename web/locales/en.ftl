@@ -4099,6 +4099,7 @@ group-kept-personal = Personal videos: { $n }.
 group-kept-subscriptions = Unshared subscriptions and lists, with their future videos: { $n }.
 group-kept-from-sites = Videos from sites that only the accounts on this node see: { $n }.
 group-kept-unconfirmed = These videos stay here until you confirm their new versions: { $titles }.
+group-kept-why-public = They were not added. The group is public, so everybody could watch them. Encrypted copies protect them without sharing.
 group-kept-why = They were not added. In the group, its members could watch them. Members can invite others, unless the group rules forbid it. Encrypted copies protect them without sharing.
 group-none-selected = No video was selected. Tick the videos that the group may have.
 group-add-all = Add all

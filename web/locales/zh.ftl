@@ -3766,6 +3766,7 @@ group-kept-personal = 个人视频：{ $n } 个。
 group-kept-subscriptions = 未共享的订阅和列表（含今后的视频）：{ $n } 个。
 group-kept-from-sites = 仅本节点的账号可见的网站视频：{ $n } 个。
 group-kept-unconfirmed = 以下视频在你确认其新版本之前不会添加：{ $titles }。
+group-kept-why-public = 这些视频尚未添加。这是公开群组，添加后所有人都能观看。加密副本无需共享即可保护它们。
 group-kept-why = 这些视频尚未添加。加入群组后成员也能观看。除非群组规则禁止，成员可以邀请其他人。加密副本无需共享即可保护它们。
 group-none-selected = 未选择视频。请勾选要添加到群组的视频。
 group-add-all = 全部添加
