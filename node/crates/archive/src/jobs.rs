@@ -111,6 +111,7 @@ mod source_checks;
 mod source_files;
 mod source_site;
 mod text_tracks;
+mod unfulfilled;
 mod version_tags;
 mod void_copies;
 mod work_folder;
@@ -257,6 +258,7 @@ impl Jobs {
         short_downloads::ShortDownloads::new(&self.0.deps, part_retries).start(queue, rechecks, tasks);
         deletion_waves::DeletionWaves::start(&self.0.deps, queue, rechecks, tasks);
         details_only::follow(&self.0.deps, rechecks, tasks);
+        unfulfilled::reopen_once(&self.0.deps, queue, tasks);
         void_copies::VoidCopies::start(&self.0.deps, &self.0.shared, tasks);
     }
 

@@ -11,11 +11,7 @@ use horahora_storage::{
 
 use crate::{
     catalogue::Catalogue,
-    group_mirrors::{
-        adoption, is_held_here, is_requested, mirror_of,
-        rows::{FOLLOWED, followed_key},
-        selection::is_held,
-    },
+    group_mirrors::{adoption, is_held_here, is_requested, mirror_of, selection::is_held},
     losses,
     objections::{Objection, objection, objection_for_mirrors},
 };
@@ -95,10 +91,7 @@ pub fn withheld_capture(
     }
     let groups = catalogue.captures.groups_of(capture)?;
     let mut strongest = None;
-    let is_own = |group: &GroupId| {
-        *group == catalogue.groups().local() || catalogue.groups().role(group) >= Some(Role::Member)
-    };
-    if groups.iter().any(is_own) {
+    if groups.iter().any(|group| is_own(catalogue, group)) {
         return Ok(None);
     }
     for group in &groups {
@@ -119,25 +112,22 @@ pub fn withheld_capture(
     Ok(strongest)
 }
 
-/// Whether this node has a video only as a volunteer or through a mirror. Others can delete such copies, so they do not fulfil the
-/// node's own requests.
+/// Whether this node knows a video only through a mirror, or from groups of which it is not a member. Others can delete or block
+/// such copies, so they do not fulfil the node's own requests.
 pub fn is_only_for_others(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, StoreError> {
-    let store = &catalogue.store;
     let captures = catalogue.captures.of(video)?;
     for (capture, row) in &captures {
-        if mirror_of(store, capture, &row.by.unwrap_or(catalogue.me()))?.is_some() {
-            continue;
-        }
-        if row.by.is_none() || row.groups.is_empty() {
+        let counts = row.by.is_none()
+            || row.groups.is_empty()
+            || row.groups.iter().any(|group| is_own(catalogue, group));
+        if counts && mirror_of(&catalogue.store, capture, &row.by.unwrap_or(catalogue.me()))?.is_none() {
             return Ok(false);
-        }
-        for group in &row.groups {
-            let is_source = catalogue.volunteering.get(group).is_some()
-                || store.get(&FOLLOWED, &followed_key(group))?.is_some();
-            if !is_source || catalogue.groups().role(group) >= Some(Role::Member) {
-                return Ok(false);
-            }
         }
     }
     Ok(!captures.is_empty())
+}
+
+/// Whether a group is the household, or has this node as a member.
+fn is_own(catalogue: &Catalogue, group: &GroupId) -> bool {
+    *group == catalogue.groups().local() || catalogue.groups().role(group) >= Some(Role::Member)
 }

@@ -39,6 +39,34 @@ async fn video_of_a_followed_node_is_copied_into_the_group() {
 }
 
 #[tokio::test]
+async fn own_request_of_a_follower_outlasts_the_followed_group() {
+    let fixture = fixture().await.unwrap();
+    let mut member = Node::at(&fixture).await.unwrap();
+    let group = member.cli_json(&["group", "create", "Keepers", "--public"]).await.unwrap();
+    let urls = ["fxt1", "fxt2"].map(|id| format!("{}/fixtube/watch/{id}", fixture.site()));
+    let link = member.cli_json(&["group", "link", "Keepers"]).await.unwrap()["link"].take();
+    let follower = Node::at(&fixture).await.unwrap();
+    follower.cli_json(&["group", "follow", link.as_str().unwrap()]).await.unwrap();
+    let mut videos = Vec::new();
+    for (url, audience) in urls.iter().zip([None, Some("--household")]) {
+        let request = member.post("/api/v1/requests", &json!({ "url": url, "group": group["id"] })).await;
+        let request: Value = request.unwrap().json().await.unwrap();
+        let request = member.settled(request["id"].as_str().unwrap(), &["done"]).await.unwrap();
+        let video = whole(&member, &json!({ "id": request["videos"][0] })).await;
+        follower.lists(&video).await.unwrap();
+        let command: Vec<&str> = ["archive", url.as_str(), "--wait"].into_iter().chain(audience).collect();
+        let archived = follower.cli(&command).await.unwrap();
+        assert!(archived.status.success(), "{}", String::from_utf8_lossy(&archived.stderr));
+        videos.push(format!("/api/v1/videos/{}", video["id"].as_str().unwrap().replace(':', "%3A")));
+    }
+    member.kill().await.unwrap();
+    for path in &videos {
+        let is_stored = async || Ok(follower.get_as_admin(path).await?["held"] == "whole");
+        follower.until("the follower stores its own copy", is_stored).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn deleted_video_is_copied_from_unknown_peers_if_allowed() {
     let fixture = fixture().await.unwrap();
     let x = Node::at(&fixture).await.unwrap();

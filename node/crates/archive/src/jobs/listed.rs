@@ -448,8 +448,8 @@ impl ListedVideos {
         introduce(&self.deps.store, video, item.title.as_deref(), item.about().as_ref(), batch)
     }
 
-    /// Whether a group needs no capture of its own. For this node's own groups, the copy of a followed node is enough. For
-    /// other groups it is not, because their members do not see that copy.
+    /// Whether a group needs no capture of its own. For the household and the node's own public group, a capture in any
+    /// group of which this node is a member is enough. For other groups it is not, because their members do not see that capture.
     fn is_captured(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
         let row: Option<VideoRow> = self.deps.store.get(&VIDEOS, item.id.as_str().as_bytes())?;
         let Some(video) = row.filter(|row| row.manifest.is_some()) else { return Ok(false) };
@@ -515,7 +515,7 @@ impl ListedVideos {
             Some(job) => {
                 JobRow { state: State::Queued, code: None, reason: None, attempts: 0, not_before: now, ..job }
             }
-            // Another node already captured it, so it can be watched and kept from there.
+            // Another member already captured it, so it can be watched and kept from there.
             None if self.is_captured(tx, item, group)? => return Ok(()),
             None => JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now),
         };

@@ -69,7 +69,7 @@ impl PeerCopier {
         Self { deps: deps.clone(), folders, availability, copier, publisher, lookup, details_check }
     }
 
-    /// Whether the video is only for this node's own group, and other nodes have it. It can be watched and kept from there.
+    /// Whether the video is only for this node's own public group, and a group of which this node is a member has it.
     pub(super) fn needs_no_capture(&self, video: &VideoId) -> Result<bool, Failure> {
         let row = video_row(&self.deps.store, video)?;
         Ok(row.groups == [self.deps.feeds.home()]
