@@ -78,6 +78,16 @@ async fn link_shows_and_follows_one_group() {
         Ok(reader.get_as_admin(&path).await?.is_object())
     };
     reader.until("the details of the video are fetched", has_details).await.unwrap();
+
+    // All members in the link are offline, so only the follower can give the group.
+    members[1].stop().await.unwrap();
+    let progress = format!("/groups/{}/progress", reader.group(GROUP).await.unwrap()["id"].as_str().unwrap());
+    let page = Browser::visitor(&reader).get(&progress).await.html().await;
+    let passed_on = page.split("data-copy=\"").nth(1).unwrap().split('"').next().unwrap();
+    let visitor = Node::start(&[]).await.unwrap();
+    visitor.cli_json(&["group", "follow", passed_on]).await.unwrap();
+    until_listed(&visitor, "sm3").await;
+
     reader.cli_json(&["group", "forget", GROUP]).await.unwrap();
     assert!(reader.get_as_admin(later).await.is_err(), "a video that nobody watched goes with its group");
     reader.restart().await.unwrap();

@@ -12,7 +12,7 @@ use horahora_ledger::{
 };
 use horahora_net::{AddressScope, FeedSync, NoPreview, follow_group, nodes_for_link, preview_link};
 use horahora_protocol::{
-    follow_link::{FollowLink, FollowLinkError},
+    follow_link::{FollowLink, FollowLinkError, MAX_NODES, Nodes},
     group::GroupId,
     preview::{PREVIEW_TITLE_BYTES, PREVIEW_VIDEOS, PreviewVideo, PublicPreview},
 };
@@ -113,26 +113,27 @@ impl FollowLinks {
 
     /// The code of the link for a page that visitors see. `None` without an address.
     ///
-    /// A mirror offers its own link, which works without the source. A follower passes on the link that the group has published.
-    /// Other links name only this node, whose address visitors know.
+    /// A mirror offers its own link, which works without the source. A follower adds itself to the link that the group has
+    /// published, whose members may have left. Other links name only this node, whose address visitors know.
     pub fn for_visitors(&self, archive: &PublicArchive) -> Result<Option<String>, ApiError> {
         let groups = self.catalogue.groups();
         let mut candidates = [Some(archive.group), archive.mirror].into_iter().flatten();
         if let Some(own) = candidates.find_map(|id| groups.get(&id).filter(|view| groups.takes_part(view))) {
-            return Ok(self.through_this_node(&own, &own));
+            return Ok(self.through_this_node(&own, &own, Vec::new()));
         }
         let published = self.catalogue.store.get(&FOLLOW_LINKS, &archive.group.to_bytes())?;
-        Ok(published.or_else(|| {
-            let (followed, home) = (groups.get(&archive.group)?, groups.get(&self.feeds.home())?);
-            self.through_this_node(&followed, &home)
-        }))
+        let link = published.as_deref().and_then(|code| code.parse::<FollowLink>().ok());
+        let named = link.map_or_else(Vec::new, |link| link.nodes().to_vec());
+        let views = groups.get(&archive.group).zip(groups.get(&self.feeds.home()));
+        Ok(views.and_then(|(followed, home)| self.through_this_node(&followed, &home, named)).or(published))
     }
 
-    /// `own` is any group of which this node is a member.
-    fn through_this_node(&self, view: &View, own: &View) -> Option<String> {
+    /// `own` is any group of which this node is a member. `named` are the nodes of the published link.
+    fn through_this_node(&self, view: &View, own: &View, named: Nodes) -> Option<String> {
         let mut group = own.group.clone();
         group.members.retain(|node, _| *node == self.catalogue.me());
-        let link = FollowLink::new(view.genesis.clone(), nodes_for_link(&self.sync, &group)?.0).ok()?;
+        let (this_node, scope) = nodes_for_link(&self.sync, &group)?;
+        let link = FollowLink::new(view.genesis.clone(), with_this_node(named, this_node, scope)).ok()?;
         Some(link.to_string())
     }
 
@@ -253,4 +254,43 @@ fn is_public_host(host: &str) -> bool {
         }
     };
     AddressScope::of(&address) == Some(AddressScope::Internet)
+}
+
+/// This node takes the last place of a link, so that the first members stay however often the link is passed on. It is left out
+/// if fewer visitors can reach it than the named nodes.
+fn with_this_node(mut named: Nodes, this_node: Nodes, scope: AddressScope) -> Nodes {
+    let addresses = named.iter().flat_map(|(_, addresses)| addresses);
+    if addresses.filter_map(|address| AddressScope::of(address)).max() <= Some(scope) {
+        named.retain(|(node, _)| this_node.iter().all(|(me, _)| me != node));
+        named.truncate(MAX_NODES - this_node.len());
+        named.extend(this_node);
+    }
+    named
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::NodeKey;
+
+    use super::*;
+
+    fn nodes(numbers: &[u8]) -> Nodes {
+        let node = |number: &u8| NodeKey::from_secret(&[*number; 32]).node_id();
+        numbers.iter().map(|number| (node(number), vec!["/ip4/192.168.1.2/tcp/4001".to_owned()])).collect()
+    }
+
+    #[test]
+    fn follower_takes_the_last_place_of_a_link() {
+        let passed_on = |named: &[u8]| with_this_node(nodes(named), nodes(&[9]), AddressScope::Network);
+        assert_eq!(passed_on(&[]), nodes(&[9]));
+        assert_eq!(passed_on(&[1]), nodes(&[1, 9]));
+        assert_eq!(passed_on(&[9, 1]), nodes(&[1, 9]));
+        assert_eq!(passed_on(&[1, 2, 3]), nodes(&[1, 2, 9]));
+    }
+
+    #[test]
+    fn follower_with_a_narrower_scope_replaces_no_member() {
+        let named = nodes(&[1, 2, 3]);
+        assert_eq!(with_this_node(named.clone(), nodes(&[9]), AddressScope::Computer), named);
+    }
 }
