@@ -322,8 +322,11 @@ impl ListingJob {
             let videos = lister.skipped + reached;
             let now = Reached { n, title: &title, list: lister.list, videos, has_read_alone };
             self.note_deleted(&page, &lister, &group)?;
-            let is_news =
-                |item: &&Item| extent.publishes_known || !is_listed(&self.deps.catalogue, &request, &item.id);
+            let is_news = |item: &&Item| {
+                extent.publishes_known || !is_listed(&self.deps.catalogue, &request, &item.id)
+                    // The other members then retry the download, for which this node may have no disk space.
+                    || (!row.by_itself && horahora_ledger::failures::has_video(&self.deps.store, &item.id))
+            };
             let news: Vec<_> = page.iter().filter(is_news).collect();
             self.listed.add(key, &page, &group, Some(&now)).await?;
             changed.extend(self.anthologies.due(&page, true)?);
