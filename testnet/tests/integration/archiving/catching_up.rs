@@ -161,6 +161,19 @@ async fn a_listing_that_continues_behind_its_known_videos_starts_again() {
 }
 
 #[tokio::test]
+async fn a_check_finds_a_new_first_entry_of_a_long_mylist() {
+    let fixture = fixture().await.unwrap();
+    let (node, _dir) = node_with_check_interval(&fixture, 2).await;
+    form_group(std::slice::from_ref(&node)).await;
+    node.cli_json(&["group", "policy", GROUP, "--approve", "always"]).await.unwrap();
+    let id = request_in_group(&node, "https://www.nicovideo.jp/mylist/120").await;
+    let is_listed = async || Ok(request_status(&node, &id).await["checked_at"].is_u64());
+    node.until("the first listing has ended", is_listed).await.unwrap();
+    fixture.grow("mylist_120", 1);
+    until_listed(&node, &id, 121).await;
+}
+
+#[tokio::test]
 async fn checks_find_new_uploads_while_a_listing_fails() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_with_check_interval(&fixture, 2).await;

@@ -29,8 +29,8 @@ use crate::requesters::ingest_for_request;
 
 /// Number of pages without a known video after which a listing continues the work. Niconico's current search ends after 50.
 const PAGES: StepLimit = StepLimit::new("pages of a check", 40, 1..=3);
-/// Number of videos to read again at the end of a list in which new videos are last.
-const OVERLAP: u64 = 50;
+/// Number of videos to read again at each end of an arranged list.
+const OVERLAP: usize = 50;
 /// Number of videos in which the channel behind a name is searched.
 const SAMPLE: usize = 20;
 
@@ -41,6 +41,16 @@ enum Channel {
     Id(String),
     /// By its name, such as `@rabbit`, in lower case.
     Name(String),
+}
+
+/// The new videos in a part of a list.
+#[derive(Debug)]
+struct Found {
+    videos: Vec<Item>,
+    /// Number of videos before that part.
+    skipped: usize,
+    /// Without a known video in the part, the videos next to it may be new too. A title filter allows no such conclusion.
+    meets_known: bool,
 }
 
 /// Runs the quick checks of followed sources.
@@ -92,24 +102,26 @@ impl QuickCheck {
 
     /// Returns the new videos of a list.
     async fn find_new(&self, url: &str, row: &RequestRow) -> Result<Vec<Item>, Failure> {
-        let skip = if is_arranged(url) { row.count.saturating_sub(OVERLAP) } else { 0 };
-        match self.find_new_after(url, row, usize::try_from(skip).unwrap_or(0)).await? {
-            Some(found) => Ok(found),
-            None => Ok(self.find_new_after(url, row, 0).await?.unwrap_or_default()),
+        let newest = options_of(row).newest.filter(|_| !is_arranged(url));
+        let most = newest.map_or(limits::LISTING_ITEMS, |newest| newest as usize);
+        let count = if is_arranged(url) { usize::try_from(row.count).unwrap_or(0) } else { 0 };
+        let end = self.read(url, row, count.saturating_sub(OVERLAP), most).await?;
+        if end.skipped == 0 {
+            return Ok(end.videos);
         }
+        if end.meets_known {
+            // The owner of a list can put new videos first.
+            let start = self.read(url, row, 0, end.skipped.min(OVERLAP)).await?;
+            if start.meets_known {
+                return Ok(start.videos.into_iter().chain(end.videos).collect());
+            }
+        }
+        Ok(self.read(url, row, 0, most).await?.videos)
     }
 
-    /// Reads a list until a page has known videos, or to its end if new videos are last. Returns `None` if the list has
-    /// become shorter, so that new videos may be among the skipped ones.
-    async fn find_new_after(
-        &self,
-        url: &str,
-        row: &RequestRow,
-        skip: usize,
-    ) -> Result<Option<Vec<Item>>, Failure> {
+    /// Reads a list until a page has known videos, or up to `most` videos if it is arranged.
+    async fn read(&self, url: &str, row: &RequestRow, skip: usize, most: usize) -> Result<Found, Failure> {
         let (options, arranged) = (options_of(row), is_arranged(url));
-        let most =
-            options.newest.filter(|_| !arranged).map_or(limits::LISTING_ITEMS, |newest| newest as usize);
         let range = ListRange { skip, most, since: options.since };
         // With a title filter, few videos are known. A page without known ones then does not mean that the next page has new
         // ones.
@@ -134,9 +146,7 @@ impl QuickCheck {
                 break;
             }
         }
-        if lister.skipped > 0 && !has_known && options.title.is_none() {
-            return Ok(None);
-        }
+        let skipped = usize::try_from(lister.skipped).unwrap_or(0);
         drop(lister);
         if pages == 0 && !has_known && options.title.is_none() {
             self.list_soon(row)?;
@@ -145,7 +155,7 @@ impl QuickCheck {
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         self.known_ids.find_uploaded(&mut found, &group)?;
         found.retain(|item| !known(&item.id));
-        Ok(Some(found))
+        Ok(Found { videos: found, skipped, meets_known: has_known || options.title.is_some() })
     }
 
     /// Makes the next listing due.
