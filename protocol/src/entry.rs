@@ -26,7 +26,7 @@ use crate::{
     manifest::Creator,
     missing::MissingParts,
     moderation::{AdultMark, Measure, Ratings, Tags},
-    request::{ListCount, RequestChange},
+    request::{ListCount, ListPosition, RequestChange},
     sign::{Signable, Signed},
     succession::Succession,
     summary::Summary,
@@ -57,7 +57,7 @@ pub struct Entry {
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `block`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
     /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `void-copy`, `mirror`, `succession`,
-    /// `adult-mark`, `ratings`, `list-count`, `request-filter`, `curation`, or a kind from a later version.
+    /// `adult-mark`, `ratings`, `list-count`, `list-position`, `request-filter`, `curation`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -92,6 +92,8 @@ pub enum Body {
     Listing(Listing),
     /// The site's count of a list, and the number of entries that a listing has received.
     ListCount(ListCount),
+    /// The place at which an unfinished listing continues.
+    ListPosition(ListPosition),
     /// A job failed.
     Failure(Failure),
     /// A member checked a capture that another member made.
@@ -394,6 +396,7 @@ impl Body {
             Self::Succession(_) => Self::SUCCESSION,
             Self::Listing(_) => "listing",
             Self::ListCount(_) => ListCount::KIND,
+            Self::ListPosition(_) => ListPosition::KIND,
             Self::Failure(_) => "failure",
             Self::Confirmation(_) => "confirmation",
             Self::Origin(_) => "origin",
@@ -435,6 +438,7 @@ impl Body {
             Self::Succession(body) => codec::block(body),
             Self::Listing(body) => codec::block(body),
             Self::ListCount(body) => codec::block(body),
+            Self::ListPosition(body) => codec::block(body),
             Self::Failure(body) => codec::block(body),
             Self::Confirmation(body) => codec::block(body),
             Self::Origin(body) => codec::block(body),
@@ -483,6 +487,7 @@ impl Body {
             Self::SUCCESSION => Self::Succession(codec::decode(block, cap)?),
             "listing" => Self::Listing(codec::decode(block, cap)?),
             ListCount::KIND => Self::ListCount(codec::decode(block, cap)?),
+            ListPosition::KIND => Self::ListPosition(codec::decode(block, cap)?),
             "failure" => Self::Failure(codec::decode(block, cap)?),
             "confirmation" => Self::Confirmation(codec::decode(block, cap)?),
             "origin" => Self::Origin(codec::decode(block, cap)?),
@@ -527,6 +532,7 @@ impl Body {
             Self::Succession(body) => (body.v, "", vec![]),
             Self::Listing(body) => (body.v, "", body.title.iter().collect()),
             Self::ListCount(body) => (body.v, "", vec![]),
+            Self::ListPosition(body) => (body.v, "", vec![]),
             Self::Failure(body) => (body.v, "", vec![&body.job, &body.code]),
             Self::Confirmation(body) => (body.v, "", vec![]),
             Self::Origin(body) => (body.v, "", vec![]),
@@ -562,6 +568,7 @@ impl Body {
             | Self::Succession(_)
             | Self::Listing(_)
             | Self::ListCount(_)
+            | Self::ListPosition(_)
             | Self::Failure(_)
             | Self::Confirmation(_)
             | Self::Origin(_)

@@ -42,6 +42,28 @@ impl ListCount {
     pub const KIND: &'static str = "list-count";
 }
 
+/// The body of a feed entry of the kind `list-position`: the group has the videos of an unfinished listing up to this place, so any
+/// member can continue it. The entry with the highest `n` counts, then the latest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListPosition {
+    /// Format version: 1.
+    pub v: u8,
+    /// Address of the request's signed entry.
+    pub request: Cid,
+    /// Number of the listing.
+    pub n: u32,
+    /// Number of videos from the start of the list.
+    pub videos: u64,
+    /// For a list that continues only by date: the remaining videos were uploaded before this time.
+    pub before: Option<Timestamp>,
+}
+
+impl ListPosition {
+    /// The kind of its entries.
+    pub const KIND: &'static str = "list-position";
+}
+
 /// Status of a request. If several requests list one video, the first status in this order counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -200,6 +200,7 @@ fn later_forms() -> Vec<Vectors> {
         ("views-1.cbor.hex", "body of views: what, address, hex of the block", community::views()),
         ("request-filter-1.cbor.hex", "body with filters: what, address, hex", stored::request_filters()),
         ("list-count-1.cbor.hex", "body with the count of a list: what, address, hex", claims::list_counts()),
+        ("list-position-1.cbor.hex", "body with a list position: what, address, hex", claims::positions()),
         ("block-1.cbor.hex", "body of a block: what, address, hex of the block", claims::blocks()),
         ("origin-1.cbor.hex", "body of an origin: what, address, hex of the block", claims::origins()),
         ("claim-1.cbor.hex", "signed claim: what, address, hex of the block", claims::claims()),

@@ -142,6 +142,31 @@ def check_continued_tag() -> None:
         assert [event['id'] for event in events if event['t'] == 'item'] == [f'sm{skipped + at}' for at in range(150)], skip
 
 
+def check_continued_search() -> None:
+    """Attempts that each get a few requests reach the end of a search, and repeat only the last page."""
+    for order, limit in ('pubdate', 7), ('click', 60):
+        url, ids = f'https://search.bilibili.com/all?keyword=a&order={order}', list[str]()
+        (path, respond), = search(400, 'applied').items()
+        continuation = ''
+        for _ in range(60):
+            pages = iter(range(limit))
+            routes = {path: lambda query, pages=pages, respond=respond: CHALLENGE if next(pages, None) is None else respond(query)}
+            with canned.responding({**canned.bilibili_routes(), **routes}):
+                events = canned.drive(['list', str(len(ids)), '9999', '.', '--plugin-dirs', PLUGINS, '--no-cache-dir', '--', url + continuation])
+            assert next(event['skipped'] for event in events if event['t'] == 'source') == len(ids), events
+            ids += [event['id'] for event in events if event['t'] == 'item']
+            if not any(event['t'] in ('failure', 'unusable') for event in events):
+                break
+            continuation = f'&continue_before={[event["before"] for event in events if event["t"] == "position"][-1]}'
+        else:
+            raise AssertionError(f'the search by {order} does not end')
+        assert set(ids) == set(named(*range(400))) and len(ids) < 650, (order, len(ids))
+    for dates in 'ignored', 'refused':
+        found = listed('https://search.bilibili.com/all?keyword=a&continue_before=120', search(230, dates))
+        assert not found.ids and 'the site does not show it' in found.problems, found
+
+
+check_continued_search()
 check_continued_tag()
 check_hidden_collections()
 check_challenges()

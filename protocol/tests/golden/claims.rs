@@ -7,7 +7,7 @@ use horahora_protocol::{
     entry::{About, Body, Confirmation, Failure, Listed, Listing, Origin, Outcome, Rendered},
     manifest::Creator,
     message::Vote,
-    request::ListCount,
+    request::{ListCount, ListPosition},
     sign::Signable,
 };
 use serde_bytes::ByteBuf;
@@ -132,6 +132,12 @@ pub(crate) fn confirmations() -> Vec<Case> {
 pub(crate) fn list_counts() -> Vec<Case> {
     let (request, since) = (Cid::of(Codec::DagCbor, b"request"), Timestamp(1_780_000_000_000));
     vec![body("cut", &Body::ListCount(ListCount { v: 1, request, n: 2, announced: 70, received: 30, since }))]
+}
+
+pub(crate) fn positions() -> Vec<Case> {
+    let request = Cid::of(Codec::DagCbor, b"request");
+    let at = |before| Body::ListPosition(ListPosition { v: 1, request, n: 2, videos: 500, before });
+    vec![body("counted", &at(None)), body("dated", &at(Some(Timestamp(1_780_000_000_000))))]
 }
 
 pub(crate) fn origins() -> Vec<Case> {

@@ -27,7 +27,7 @@ use super::{
     group_mirrors::takeover,
     group_viewers,
     groups::View,
-    handovers, list_counts, losses, measures, missing_parts, ratings, sole_viewers,
+    handovers, list_counts, list_positions, losses, measures, missing_parts, ratings, sole_viewers,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
     withdrawals::Withdrawn,
@@ -123,6 +123,7 @@ impl Catalogue {
             (Body::RequestFilter(filter), _) => request_rows::apply_filter(self, view, entry, filter, tx)?,
             (Body::Listing(listing), _) => listings::apply(self, view, entry, listing, tx)?,
             (Body::ListCount(count), _) => list_counts::apply(store, entry, count, tx)?,
+            (Body::ListPosition(position), _) => list_positions::apply(store, entry, position, tx)?,
             (Body::Capture(capture), _) => {
                 publications::record(store, entry, body, tx)?;
                 self.apply_capture(view, entry, capture.clone(), tx)?;

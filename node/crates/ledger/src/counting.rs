@@ -36,12 +36,13 @@ const WORKS: Table<bool> = Table::named("counted_feeds");
 const WORKS_PREFIX: &[u8] = b"works/";
 
 /// Kinds of entries that have an effect only from a member.
-const MEMBER_KINDS: [&str; 16] = [
+const MEMBER_KINDS: [&str; 17] = [
     "request",
     "request-change",
     "request-filter",
     "listing",
     "list-count",
+    "list-position",
     "capture",
     "rendition",
     "failure",

@@ -30,6 +30,7 @@ pub mod keeping;
 pub mod leftovers;
 pub mod lending;
 pub mod list_counts;
+pub mod list_positions;
 pub mod listed_files;
 pub mod losses;
 pub mod marked_copies;

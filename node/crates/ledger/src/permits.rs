@@ -121,6 +121,7 @@ fn is_permitted(catalogue: &Catalogue, group: &GroupId, body: &Body) -> Result<b
         Body::RequestFilter(filter) => return has_request(catalogue, group, &filter.request),
         Body::Listing(listing) => return has_request(catalogue, group, &listing.request),
         Body::ListCount(count) => return has_request(catalogue, group, &count.request),
+        Body::ListPosition(position) => return has_request(catalogue, group, &position.request),
         Body::Failure(failure) => match requests::job_key(&failure.job) {
             Some(JobKey::List { request, .. }) => return has_request(catalogue, group, &request),
             Some(JobKey::Capture { video }) => vec![video],

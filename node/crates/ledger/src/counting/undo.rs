@@ -21,7 +21,7 @@ use crate::{
     group_mirrors::index,
     group_viewers,
     groups::{View, feed_of},
-    list_counts, losses, measures, ratings,
+    list_counts, list_positions, losses, measures, ratings,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
 };
@@ -56,6 +56,7 @@ pub(super) fn undo(
         }
         Body::Listing(listing) => listings::undo(catalogue, entry, listing, tx)?,
         Body::ListCount(count) => list_counts::undo(entry, count, tx),
+        Body::ListPosition(position) => list_positions::undo(entry, position, tx),
         Body::Capture(capture) => {
             publications::forget_capture(store, entry, &capture.capture, tx)?;
             // Captures in a conflicting history can still be verified. They stay visible but do not count.

@@ -3,8 +3,13 @@
 use std::collections::BTreeMap;
 
 use horahora_protocol::{
-    NodeId, entry::kind_of, group::GroupId, heads::FeedHead, message::EntryBlocks, moderation::Ratings,
-    request::ListCount,
+    NodeId,
+    entry::kind_of,
+    group::GroupId,
+    heads::FeedHead,
+    message::EntryBlocks,
+    moderation::Ratings,
+    request::{ListCount, ListPosition},
 };
 use horahora_storage::{
     db::{MAX_COUNTED_CHANGES, Store, StoreError, Table, if_readable},
@@ -18,7 +23,7 @@ const RECEIPTS: Table<Vec<(u64, u64)>> = Table::named("meta");
 const PREFIX: &[u8] = b"local/receipts/";
 const PROFILE: &str = "profile";
 /// The kinds of entries that a group's work writes again. A capture has its own safety state, which needs a member's copy.
-const ROUTINE_KINDS: [&str; 11] = [
+const ROUTINE_KINDS: [&str; 12] = [
     PROFILE,
     "capture",
     "confirmation",
@@ -29,6 +34,7 @@ const ROUTINE_KINDS: [&str; 11] = [
     "rendition",
     "views",
     ListCount::KIND,
+    ListPosition::KIND,
     Ratings::KIND,
 ];
 

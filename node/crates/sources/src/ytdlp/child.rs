@@ -77,6 +77,10 @@ pub(super) enum Event {
         #[serde(default)]
         more: i64,
     },
+    /// The list can continue with the videos that were uploaded before this Unix time.
+    Position {
+        before: u64,
+    },
     Item(ListedItem),
     /// A part of the list that cannot be archived.
     Unusable {

@@ -88,6 +88,8 @@ pub struct Lister<'a> {
     pub count: Option<u64>,
     /// Number of videos that were skipped at the start.
     pub skipped: u64,
+    /// For a list that continues only by date: the remaining videos were uploaded before this time.
+    pub before: Option<Timestamp>,
     /// Parts of the list that cannot be archived.
     pub left_out: LeftOut,
     /// Whether the list was read to its end.
@@ -159,6 +161,7 @@ impl<'a> Lister<'a> {
             title: None,
             count: None,
             skipped: 0,
+            before: None,
             left_out: LeftOut::default(),
             whole: false,
             anthology: None,
@@ -317,6 +320,9 @@ impl<'a> Lister<'a> {
                 Some(Event::List { more }) => {
                     self.fruitless_requests = 0;
                     self.count = self.count.map(|count| count.saturating_add_signed(more));
+                }
+                Some(Event::Position { before }) => {
+                    self.before = Some(Timestamp(before.saturating_mul(1_000)))
                 }
                 Some(Event::Anthology(anthology)) => self.anthology = Some(anthology),
                 Some(Event::Unusable { title, reason }) => {

@@ -146,6 +146,8 @@ impl Archive {
             let is_double = self.0.contains_key(&name);
             let count = crate::list_counts::of(store, &world.group, &row.id).unwrap();
             self.add(format!("count of {}", row.url), count);
+            let position = crate::list_positions::of(store, &world.group, &row.id).unwrap();
+            self.add(format!("position of {}", row.url), position);
             self.add(name, (row.stand, requests::options_of(&row), &row.filters, requesters, is_double));
             for (_, id) in requests::videos_of(store, &row.id, None, usize::MAX).unwrap() {
                 let video = catalogue.video(&id).unwrap();

@@ -14,7 +14,7 @@ use horahora_protocol::{
     manifest::Creator,
     message::EntryBlocks,
     moderation::{Action, AdultMark, Measure, Ratings, Tags, Target},
-    request::{ListCount, Options, RequestChange, RequestStatus},
+    request::{ListCount, ListPosition, Options, RequestChange, RequestStatus},
     summary::Summary,
     viewers::Viewers,
     withdrawal::Withdrawal,
@@ -430,7 +430,7 @@ impl Writers {
             Write::Mirror { starts } => Some(self.mirror(starts).into()),
             Write::Curate(statement) => Some(statement.body(world, node)),
         };
-        body.as_ref().and_then(|body| self.list_count(body)).into_iter().chain(body).collect()
+        body.as_ref().and_then(|body| self.list_progress(body)).into_iter().flatten().chain(body).collect()
     }
 
     fn mirror(&self, starts: bool) -> MirrorChange {
@@ -439,11 +439,20 @@ impl Writers {
         if starts { MirrorChange::Start(start) } else { MirrorChange::End { source, keep: false } }
     }
 
-    fn list_count(&self, body: &Body) -> Option<Body> {
+    fn list_progress(&self, body: &Body) -> Option<[Body; 2]> {
         let Body::Listing(Listing { request, items, .. }) = body else { return None };
         let (n, since) = (u32::from(self.count.is_multiple_of(2)), Timestamp(self.count));
         let (announced, received) = (self.count, items.len() as u64);
-        Some(Body::ListCount(ListCount { v: 1, request: *request, n, announced, received, since }))
+        Some([
+            Body::ListCount(ListCount { v: 1, request: *request, n, announced, received, since }),
+            Body::ListPosition(ListPosition {
+                v: 1,
+                request: *request,
+                n,
+                videos: received,
+                before: Some(since),
+            }),
+        ])
     }
 
     /// Follows all earlier decisions, and the appointment of the writer.

@@ -22,6 +22,7 @@ Lines:
 {"t": "source", title, count, skipped, channel, hides_new}  start of a list; with `hides_new`, new videos can follow any number of old ones
 {"t": "repeated"}                          an entry that the list has had before
 {"t": "list", more}                        start of a list inside the list; `more` is added to `count`
+{"t": "position", before}                  the list can continue with the videos that were uploaded before this Unix time
 {"t": "item", site, id, url, names, about} a video in the list; `about` has fields of info.json
 {"t": "unusable", title, reason}           an entry that cannot be archived
 {"t": "anthology", bvid, parts, linked}    the parts of a video on Bilibili. `fetch` waits for the line "CID ID" of the one to take

@@ -115,6 +115,10 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
         """Reports that a plugin reads a list inside the list, which adds `more` entries to the site's count."""
         say(t='list', more=more)
 
+    def note_position(self, before: int) -> None:
+        """Reports that a plugin has listed all videos from this Unix time on."""
+        say(t='position', before=before)
+
     def leave(self, url: str) -> None:
         wait_for_node(t='ask', url=url)
 

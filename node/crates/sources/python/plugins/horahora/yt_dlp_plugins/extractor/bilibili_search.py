@@ -21,6 +21,25 @@ ORDERS = ('totalrank', 'click', BY_DATE, 'dm', 'stow', 'scores')
 LAST_PAGE = 50
 # Start of every range of dates. The site's own pages send 0 for no range.
 FIRST_SECOND = 1
+# The node adds this parameter to the link of an interrupted listing. Its value is the last reported position.
+CONTINUATION = 'continue_before'
+
+
+def _older_than(end: int) -> dict[str, Any]:
+    return {'order': BY_DATE, 'pubtime_begin_s': FIRST_SECOND, 'pubtime_end_s': end}
+
+
+class _Continued:
+    """The rest of a search. Its link has already skipped the start."""
+
+    def __init__(self, entries: Iterator[Any]) -> None:
+        self.entries = entries
+
+    def skip(self, count: int) -> int:
+        return count
+
+    def __iter__(self) -> Iterator[Any]:
+        return self.entries
 
 
 class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
@@ -38,32 +57,33 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
             raise ExtractorError(f'the search returned error {code}: {answer.get("message") or ""}', expected=True)
         return data
 
-    def _rows(self, words: str, order: str, first: dict[str, Any]) -> Iterator[Any]:
+    def _rows(self, words: str, selection: dict[str, Any], first: dict[str, Any]) -> Iterator[Any]:
         """After the last page, the search continues by date with the older videos. Rows can repeat."""
-        selection: dict[str, Any] = {'order': order}
+        order = selection['order']
         while True:
             pages = int_or_none(first.get('numPages')) or 1
-            last: list[Any] = []
+            end = 0
             for number in range(1, pages + 1):
                 rows = (first if number == 1 else self._page(words, selection, number)).get('result') or []
                 # A page of newer videos shows that the site ignores the dates.
                 if all((int_or_none(row.get('pubdate')) or 0) > selection.get('pubtime_end_s', math.inf) for row in rows):
                     break
                 yield from rows
-                last = rows
+                # A page of overlap covers videos of the same second, and a row that is out of order.
+                end = max(int_or_none(row.get('pubdate')) or 0 for row in rows) + 1
+                if selection['order'] == BY_DATE and end > FIRST_SECOND:
+                    self._downloader.note_position(end)
                 # The first order may have had all videos of these pages. The node would take that for the end of the list.
                 if order != BY_DATE and selection['order'] == BY_DATE:
                     self._downloader.note_inner_list(0)
-            # A page of overlap covers videos of the same second, and a row that is out of order.
-            end = max((int_or_none(row.get('pubdate')) or 0 for row in last), default=0) + 1
             earlier_end = selection.get('pubtime_end_s', math.inf)
             # Because of that overlap, a continuation is empty only if the site refuses its dates.
-            if pages != LAST_PAGE and (last or earlier_end == math.inf):
+            if pages != LAST_PAGE and (end or earlier_end == math.inf):
                 return
             if selection['order'] != BY_DATE:
                 selection = {'order': BY_DATE}
             elif FIRST_SECOND < end < earlier_end:
-                selection = {'order': BY_DATE, 'pubtime_begin_s': FIRST_SECOND, 'pubtime_end_s': end}
+                selection = _older_than(end)
             else:
                 self.report_warning(f'only the first {LAST_PAGE} pages of results are available in this order')
                 return
@@ -90,6 +110,8 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
         query = parse_qs(url)
         words, order = query['keyword'][0], query.get('order', ['totalrank'])[0]
         order = order if order in ORDERS else ORDERS[0]
-        first = self._page(words, {'order': order}, 1)
-        entries = self._entries(self._rows(words, order, first))
-        return self.playlist_result(entries, words, words, playlist_count=int_or_none(first.get('numResults')))
+        before = int_or_none(query.get(CONTINUATION, [None])[-1])
+        selection = _older_than(before) if before else {'order': order}
+        first = self._page(words, selection, 1)
+        entries = self._entries(self._rows(words, selection, first))
+        return self.playlist_result(_Continued(entries) if before else entries, words, words, playlist_count=int_or_none(first.get('numResults')))
