@@ -476,7 +476,7 @@ impl Audience {
             let Some(row) = self.catalogue.store.get(&CAPTURES, &capture.to_bytes())? else { continue };
             let is_in = row.groups.contains(group) || (row.groups.is_empty() && *group == self.feeds.home());
             found.extend(
-                (row.by.is_none() && is_in && !self.catalogue.captures.is_mirrored_here(&capture)?)
+                (row.by.is_none() && is_in && !self.catalogue.captures.is_made_for_others(&capture)?)
                     .then_some(capture),
             );
         }

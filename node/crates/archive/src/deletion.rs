@@ -375,7 +375,7 @@ impl Gate {
     fn is_private(&self, version: &Version) -> Result<bool, StoreError> {
         let (captures, mut groups) = (&self.catalogue.captures, Vec::new());
         for capture in version.captures.iter().filter(|capture| capture.author == self.catalogue.me()) {
-            if !captures.is_mirrored_here(&capture.id)? {
+            if !captures.is_made_for_others(&capture.id)? {
                 groups.push(captures.groups_of(&capture.id)?);
             }
         }

@@ -30,11 +30,11 @@ impl Requesters {
             requests.extend(find(&catalogue.store, request)?.map(|(_, row)| row));
         }
         if requests.is_empty() {
-            // A lost video of another member is downloaded again without a request, and a continuation needs none either.
+            // A lost video of another member is downloaded again without a request, and continuations and mirrors need none either.
             let mut shared: BTreeSet<_> =
                 video.groups.iter().copied().filter(|group| catalogue.members(group) > 1).collect();
             for (capture, row) in catalogue.captures.own(video)? {
-                if catalogue.captures.last_summary(&capture, &row)?.continues.is_none() {
+                if !catalogue.captures.is_made_for_others(&capture)? {
                     return Self::of_requests(catalogue, &[]);
                 }
                 shared.extend(row.groups);

@@ -266,7 +266,7 @@ impl Safety {
         for capture in video.all_captures() {
             if let Some(row) = captures.row(&capture)?
                 && row.groups.contains(&local)
-                && (row.by.is_some() || captures.is_mirrored_here(&capture)?)
+                && (row.by.is_some() || captures.is_made_for_others(&capture)?)
             {
                 return Ok(self.assess(video)?.is_some_and(|found| found.is_leftover()));
             }

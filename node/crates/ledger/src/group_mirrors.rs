@@ -12,7 +12,9 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{ApprovalHold, CAPTURES, CaptureRow, Code, JobKey, JobRow, State, VideoRow},
+    tables::{
+        ApprovalHold, CAPTURES, CaptureRow, Code, JobKey, JobRow, SUMMARIES, State, VideoRow, summary_key,
+    },
 };
 
 use crate::{
@@ -132,6 +134,20 @@ pub fn mirror_of(store: &Store, capture: &Cid, author: &NodeId) -> Result<Option
     Ok(adoption(store, capture, author)?.filter(|row| row.adoption.terms.is_some()).map(|row| row.group))
 }
 
+/// Whether a node has made this capture for a mirror or as a continuation. The video is then not that node's own.
+pub fn is_made_for_others(store: &Store, capture: &Cid, author: &NodeId) -> Result<bool, StoreError> {
+    let Some(copy) = adoption(store, capture, author)? else { return Ok(false) };
+    Ok(copy.adoption.terms.is_some() || is_continuation(store, capture)?)
+}
+
+fn is_continuation(store: &Store, capture: &Cid) -> Result<bool, StoreError> {
+    let row: Option<CaptureRow> = store.get(&CAPTURES, &capture.to_bytes())?;
+    let Some(last) = row.and_then(|row| row.revisions.last().copied()) else { return Ok(false) };
+    Ok(store
+        .get(&SUMMARIES, &summary_key(capture, &last))?
+        .is_some_and(|summary| summary.continues.is_some()))
+}
+
 /// Whether this node stores a complete copy that a mirror has made of the capture with this manifest.
 pub fn has_mirrored_copy(catalogue: &Catalogue, manifest: &Cid) -> Result<bool, StoreError> {
     if catalogue.mirror_sources.is_empty() {
@@ -185,18 +201,21 @@ pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError
         is_recalled: take_backs.recall.is_some_and(|recall| recall.at > original.after),
         is_withdrawn: take_backs.withdrawal.is_some_and(|withdrawal| withdrawal.at > original.after),
         is_mirrored: terms.is_some(),
+        is_continuation: terms.is_none() && is_continuation(store, &capture)?,
         ..FateFacts::default()
     };
-    let Some(Terms { source, started, consent, personal_consent, .. }) = terms else {
-        return Ok(rules::fate(facts));
-    };
+    // In the group of its original, a continuation must not keep what would have left without it.
     if facts.is_withdrawn
+        && (facts.is_mirrored || original.group != row.group)
         && let Some(copy) = catalogue.captures.row(&capture)?
         && let Some(video) = catalogue.video(&copy.video)?
     {
         facts.is_upload = video.id.site() == "upload";
         facts.is_requested = is_requested(store, &row.group, &video)?;
     }
+    let Some(Terms { source, started, consent, personal_consent, .. }) = terms else {
+        return Ok(rules::fate(facts));
+    };
     facts.end = rules::end_after(&decisions(catalogue, &row.group, Topic::Mirror, &source)?, started);
     if facts.end == Some(Choice::End) && is_marked(catalogue, Mark::Kept, row)? {
         facts.end = Some(Choice::Keep);
@@ -260,6 +279,12 @@ pub fn source_of(
     };
     let is_own = fate(catalogue, &row)? == Fate::Own;
     Ok(row.adoption.terms.filter(|_| !is_own).map(|terms| terms.source))
+}
+
+/// Whether a capture gets its changes from the source of a mirror instead of its site. A takeover ends that.
+pub fn relies_on_source(catalogue: &Catalogue, group: &GroupId, capture: &Cid) -> Result<bool, StoreError> {
+    let Some(source) = source_of(catalogue, group, capture)? else { return Ok(false) };
+    Ok(!takeover::is_taken_over(catalogue, group, &source)?)
 }
 
 /// Whether a group has or wants a video only because of a mirror. After a takeover, the source's videos are its own.

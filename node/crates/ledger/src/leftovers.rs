@@ -12,7 +12,7 @@ use horahora_storage::{
 use crate::{
     apply::publications,
     catalogue::{Catalogue, Version},
-    group_mirrors::{is_requested, mirror_of},
+    group_mirrors::{is_made_for_others, is_requested},
     groups::Groups,
     keeping,
 };
@@ -24,7 +24,7 @@ pub fn is_leftover(catalogue: &Catalogue, video: &VideoRow, version: &Version) -
         return Ok(false);
     }
     for capture in version.captures.iter().filter(|capture| capture.author == catalogue.me()) {
-        if !catalogue.captures.is_mirrored_here(&capture.id)? {
+        if !catalogue.captures.is_made_for_others(&capture.id)? {
             return Ok(false);
         }
     }
@@ -39,7 +39,7 @@ pub(crate) fn deciding_groups(
     (capture, row): (&Cid, &CaptureRow),
 ) -> Result<Vec<GroupId>, StoreError> {
     let (local, mut deciding) = (groups.local(), row.groups.clone());
-    if deciding.contains(&local) && (row.by.is_some() || mirror_of(store, capture, &groups.me())?.is_some()) {
+    if deciding.contains(&local) && (row.by.is_some() || is_made_for_others(store, capture, &groups.me())?) {
         deciding.retain(|group| *group != local);
     }
     Ok(deciding)

@@ -32,6 +32,8 @@ pub enum Choice {
 pub struct FateFacts {
     /// Whether it was copied for a mirror instead of a request.
     pub is_mirrored: bool,
+    /// Whether a holder made it only to add the site's news to another capture.
+    pub is_continuation: bool,
     /// Whether the author has recalled the original.
     pub is_recalled: bool,
     pub is_withdrawn: bool,
@@ -82,12 +84,12 @@ pub fn fate(facts: FateFacts) -> Fate {
         FateFacts { is_recalled: true, .. } => Fate::Recalled,
         FateFacts { is_revoked: true, .. } => Fate::Revoked,
         // A group keeps what it requested.
-        FateFacts { is_mirrored: false, .. } => Fate::Own,
+        FateFacts { is_mirrored: false, is_continuation: false, .. } => Fate::Own,
         // An author who is alone in a group writes no recall, because it does not know of the mirror.
         FateFacts { is_withdrawn: true, is_upload: true, .. } => Fate::Recalled,
         FateFacts { end: Some(Choice::End), .. } => Fate::Ended,
         FateFacts { is_withdrawn: true, is_requested: false, .. } => Fate::Withdrawn,
-        FateFacts { end: Some(Choice::Keep), .. } => Fate::Own,
+        FateFacts { end: Some(Choice::Keep), .. } | FateFacts { is_mirrored: false, .. } => Fate::Own,
         FateFacts { .. } => Fate::Mirrored,
     }
 }
@@ -174,6 +176,15 @@ mod tests {
         assert!(!may_download(0, u64::MAX) && !may_download(ATTEMPTS_PER_VERSION, MAX_OFFLINE_MS));
         assert!(!may_download(u32::MAX, MAX_OFFLINE_MS - 1));
         assert!(may_download(ATTEMPTS_PER_VERSION + 1, MAX_OFFLINE_MS));
+    }
+
+    #[test]
+    fn a_continuation_leaves_with_its_original() {
+        let continuation = FateFacts { is_continuation: true, ..FateFacts::default() };
+        let withdrawn = FateFacts { is_withdrawn: true, ..continuation };
+        assert_eq!(fate(continuation), Fate::Own);
+        assert_eq!(fate(withdrawn), Fate::Withdrawn);
+        assert_eq!(fate(FateFacts { is_requested: true, ..withdrawn }), Fate::Own);
     }
 
     #[test]

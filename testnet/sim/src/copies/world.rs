@@ -206,6 +206,7 @@ impl Log {
         let end = self.mirrors[group][source].filter(|choice| *choice != Choice::Allow);
         Some(fate(FateFacts {
             is_mirrored: true,
+            is_continuation: false,
             is_recalled: video.is_recalled,
             is_withdrawn: video.is_withdrawn,
             is_upload: video.is_upload,

@@ -90,6 +90,8 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     }
     assert_eq!([1, 2, 3, 4].map(|number| fixture.served(&format!("sm3000{number}"))), [0, 1, 1, 1]);
 
+    check_copied_video(&fixture, &heir, &newcomer).await;
+
     heir.cli_json(&["unfollow", &tag_url("KEPT_3")]).await.unwrap();
     // A subscription without its mark would count as the admin's own, and get its cookies.
     heir.stop().await.unwrap();
@@ -226,6 +228,18 @@ async fn takeover_copies_both_versions_of_a_cut_video() {
     old.stop().await.unwrap();
     until_idle(&heir).await.unwrap();
     assert_eq!(count_captures(&heir).await.unwrap(), 4, "no version is copied twice");
+}
+
+/// The heir has the third video only from its mirror.
+async fn check_copied_video(fixture: &Fixture, heir: &Node, newcomer: &Node) {
+    fixture.remake("sm30003");
+    heir.post(&format!("{}/look", video(3)), &json!({})).await.unwrap().error_for_status().unwrap();
+    let has_news = async || {
+        Ok(newcomer.get_as_admin(&video(3)).await?["title"]
+            .as_str()
+            .is_some_and(|title| title.ends_with('改')))
+    };
+    newcomer.until("a copied video gets the news of its site", has_news).await.unwrap();
 }
 
 async fn start(fixture: &Fixture) -> (Node, TempDir) {

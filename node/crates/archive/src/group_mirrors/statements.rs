@@ -212,7 +212,7 @@ fn offers(deps: &Deps, scope: &Scope, writable: &[GroupId], holds: &mut Holds) -
                     let is_marked = protection >= Protection::MarkedPrivate;
                     let stated = store.get(&HOLDS, &rows::hold_key(group, &capture))?;
                     if stated.is_some_and(|hold| hold.is_held) != is_marked
-                        && !catalogue.captures.is_mirrored_here(&capture)?
+                        && !catalogue.captures.is_made_for_others(&capture)?
                     {
                         holds.entry((*group, is_marked)).or_default().push(capture);
                     }

@@ -382,8 +382,8 @@ impl Publisher {
         occasion: Occasion<'_>,
     ) -> Result<Vec<GroupId>, Failure> {
         let captures = &self.deps.catalogue.captures;
-        // A mirrored capture is not this node's to share, and an older version may have a scene that was cut out.
-        if captures.is_mirrored_here(capture)?
+        // Another node's video is not this node's to share, and an older version may have a scene that was cut out.
+        if captures.is_made_for_others(capture)?
             || captures.file_versions().is_replaced(&row.video, capture, &Batch::default())?
         {
             return Ok(self.deps.feeds.places(row.groups.clone(), false).await);

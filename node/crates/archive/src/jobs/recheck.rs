@@ -34,9 +34,11 @@ use super::{
     episodes::describe_episode,
     files::{last_manifest, read_json, store_file},
     later_files::store_later_files,
+    local::is_imported,
     local_io,
     part_retries::{PartRetries, unmark_retry},
     publish::Publisher,
+    queue::Queue,
     recheck_times::plan_recheck,
     rows::{capture_id, capture_row, job_for, video_row, wanted_quality},
     shared::Shared,
@@ -48,6 +50,7 @@ use crate::requesters::ingest_for_video;
 mod changes;
 pub(super) mod continuations;
 mod former_members;
+mod own_captures;
 pub(super) mod schedule;
 mod stand_in;
 
@@ -63,6 +66,7 @@ pub(super) struct RecheckJob {
     folders: Arc<WorkFolders>,
     part_retries: Arc<PartRetries>,
     publisher: Arc<Publisher>,
+    queue: Arc<Queue>,
     source_site: Arc<SourceSite>,
     archiver: Arc<Archiver>,
     anthologies: Arc<Anthologies>,
@@ -79,6 +83,7 @@ impl RecheckJob {
             folders,
             part_retries,
             publisher,
+            queue: shared.queue.clone(),
             source_site,
             archiver,
             anthologies: shared.anthologies.clone(),
@@ -95,14 +100,15 @@ impl RecheckJob {
         let Some(capture) = self.last_capture(&row)? else { return self.check_orphan(&row, job).await };
 
         let is_retry = self.part_retries.is_retry(video, job)?;
+        let is_continued = self.deps.catalogue.captures.is_continued(&row, &capture)?;
+        if (is_continued || self.is_household_import(video, &capture)?)
+            && Orphan::of(&self.deps, &row)?.is_some_and(|orphan| is_requested || orphan.is_assigned())
+        {
+            return self.check_orphan(&row, job).await;
+        }
         // The author of the continuation checks the video. This node keeps its schedule, in case that one is removed.
-        if self.deps.catalogue.captures.is_continued(&row, &capture)? {
-            if Orphan::of(&self.deps, &row)?.is_some_and(|orphan| is_requested || orphan.is_assigned()) {
-                return self.check_orphan(&row, job).await;
-            }
-            if !is_requested {
-                return self.plan_next(&row, &capture, is_retry, job).await;
-            }
+        if is_continued && !is_requested {
+            return self.plan_next(&row, &capture, is_retry, job).await;
         }
         let choice = self.anthologies.choice(video).await?;
         let checked = self.recheck(&row, capture, is_retry, &choice, job).await;
@@ -118,9 +124,12 @@ impl RecheckJob {
                 self.part_retries.schedule(&row, &capture, job)?;
             }
         }
-        let mut groups = capture_row(&self.deps.store, &capture)?.groups;
+        let own = own_captures::checked(&self.deps.catalogue, &row)?;
+        let mut groups: Vec<_> = own.into_iter().flat_map(|(_, row)| row.groups).collect();
         // A group may have the video from a former member, while this node's capture is in another one.
         groups.extend(Orphan::of(&self.deps, &row)?.into_iter().flat_map(|orphan| orphan.assigned));
+        groups.sort_unstable();
+        groups.dedup();
         self.report(&row, &groups, checked).await
     }
 
@@ -227,10 +236,15 @@ impl RecheckJob {
         self.deps.store.write(batch).map_err(local_io)
     }
 
-    /// Returns the latest capture that this node made of a video.
+    fn is_household_import(&self, video: &VideoId, capture: &Cid) -> Result<bool, Failure> {
+        let row = capture_row(&self.deps.store, capture)?;
+        Ok(own_captures::is_household(&self.deps.catalogue, &row)
+            && is_imported(&self.deps.store, &self.queue, video)?)
+    }
+
+    /// Returns the capture of this node that gets the site's news.
     fn last_capture(&self, video: &VideoRow) -> Result<Option<Cid>, Failure> {
-        let own = self.deps.catalogue.captures.own(video)?;
-        Ok(own.into_iter().max_by_key(|(_, row)| row.started).map(|(capture, _)| capture))
+        Ok(own_captures::checked(&self.deps.catalogue, video)?.first().map(|(capture, _)| *capture))
     }
 
     /// A revision needs the capture's data, and space in the budget.

@@ -166,7 +166,7 @@ impl Survey<'_> {
             if !catalogue.captures.original_of(id, manifest)?.is_empty() {
                 let is_complete = catalogue.holdings.get(manifest)?.is_whole();
                 // The source can take a mirrored capture back.
-                let is_lasting = !catalogue.captures.is_mirrored_here(id)?;
+                let is_lasting = !catalogue.captures.is_made_for_others(id)?;
                 best =
                     best.max(Some((is_complete, is_lasting, has_copy(id), *author == catalogue.me(), *id)));
             }

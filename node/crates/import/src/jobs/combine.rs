@@ -51,7 +51,7 @@ impl Combiner {
         for (capture, row) in
             self.deps.catalogue.captures.without_replaced(&video_row(&self.deps.store, video)?)?
         {
-            if row.by.is_none() && !self.deps.catalogue.captures.is_mirrored_here(&capture)? {
+            if row.by.is_none() && !self.deps.catalogue.captures.is_made_for_others(&capture)? {
                 all.push((capture, row.groups.clone(), last_manifest(&self.deps.blobs, &row).await?));
             }
         }

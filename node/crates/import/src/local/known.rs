@@ -192,7 +192,8 @@ impl KnownFiles {
     ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
         let mut found = Vec::new();
         for (capture, row) in self.deps.catalogue.captures.without_clips(video)? {
-            let in_groups = (row.by.is_none() && !self.deps.catalogue.captures.is_mirrored_here(&capture)?)
+            let in_groups = (row.by.is_none()
+                && !self.deps.catalogue.captures.is_made_for_others(&capture)?)
                 || row.groups.is_empty()
                 || row.groups.iter().any(|group| groups.contains(group));
             if in_groups && !row.disputed && self.availability.has_copy_of(video, &capture)? {

@@ -119,7 +119,7 @@ fn withdraw_capture(
         // The entry is newer than a restored backup, whose record lacks the user's decision.
         if has_left
             && !is_known
-            && !catalogue.captures.is_mirrored_here(capture)?
+            && !catalogue.captures.is_made_for_others(capture)?
             && let Some(facts) = audiences::get(store, tx, &row.video)?
         {
             audiences::put(

@@ -391,13 +391,18 @@ impl Captures {
         Ok(captures)
     }
 
-    /// The same without those that it made for a mirror. Only these are the node's to share, and others cannot take them back.
+    /// The same without those that it made for others. Only these are the node's to share, and others cannot take them back.
     pub fn authored(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut captures = Vec::new();
         for (capture, row) in self.own(video)? {
-            captures.extend((!self.is_mirrored_here(&capture)?).then_some((capture, row)));
+            captures.extend((!self.is_made_for_others(&capture)?).then_some((capture, row)));
         }
         Ok(captures)
+    }
+
+    /// Whether this node made a capture for a mirror or as a continuation.
+    pub fn is_made_for_others(&self, capture: &Cid) -> Result<bool, StoreError> {
+        group_mirrors::is_made_for_others(&self.store, capture, &self.me)
     }
 
     /// Whether this node made a capture for a mirror.

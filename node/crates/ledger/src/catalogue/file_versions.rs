@@ -112,7 +112,7 @@ impl FileVersions<'_> {
     pub fn authored(self, lineage: &Lineage) -> Result<Vec<Link>, StoreError> {
         let mut links = Vec::new();
         for link in lineage.links.iter().filter(|link| link.author == self.0.me) {
-            links.extend((!self.0.is_mirrored_here(&link.capture)?).then(|| link.clone()));
+            links.extend((!self.0.is_made_for_others(&link.capture)?).then(|| link.clone()));
         }
         links.sort_by_key(|link| std::cmp::Reverse((link.tag.number, link.fetched_at)));
         Ok(links)

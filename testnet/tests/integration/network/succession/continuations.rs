@@ -1,12 +1,16 @@
-//! A holder adds the site's news to the video of a former member.
+//! A holder adds the site's news to the video of a former member, and the checks for a group go on beside an import.
 
-use horahora_testnet::cluster::{Node, fixture};
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    stored::until_idle,
+};
 use reqwest::StatusCode;
 use serde_json::json;
 
 use super::until_group;
 use crate::support::{
     groups::{GROUP, form_group, request_in_group, set_copies},
+    imports::write_audio_folder,
     sites::node_with_niconico_settings,
     storage::until_copied,
 };
@@ -59,4 +63,28 @@ async fn all_holders_store_the_news_of_a_former_members_video() {
         assert_eq!(verified.json::<serde_json::Value>().await.unwrap()["problems"], json!([]));
     }
     assert_eq!(fixture.served("sm9"), 1, "no media was fetched again");
+    let refused = holders[0].cli(&["audience", "niconico:sm9", "--household"]).await.unwrap();
+    assert!(!refused.status.success(), "a continuation does not make the video the holder's own");
+}
+
+#[tokio::test]
+async fn an_import_for_the_household_does_not_end_the_checks_for_the_group() {
+    let fixture = fixture().await.unwrap();
+    let (node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    form_group(std::slice::from_ref(&node)).await;
+    let request = request_in_group(&node, "https://www.nicovideo.jp/watch/sm9").await;
+    node.settled(&request, &["done"]).await.unwrap();
+    let home = tempfile::tempdir().unwrap();
+    write_audio_folder(home.path(), &[("sm9", "From an old disk", &[])]).await;
+    node.cli_json(&["import", home.path().to_str().unwrap()]).await.unwrap();
+    until_idle(&node).await.unwrap();
+
+    fixture.remake("sm9");
+    node.post(&format!("{VIDEO}/look"), &json!({})).await.unwrap().error_for_status().unwrap();
+    // The public capture is the one that is shown.
+    let has_news = async || {
+        Ok(node.get_as_admin(VIDEO).await?["title"].as_str().is_some_and(|title| title.ends_with('改')))
+    };
+    node.until("the group's capture has the new details", has_news).await.unwrap();
 }

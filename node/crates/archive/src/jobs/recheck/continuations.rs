@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use horahora_files::library::Library;
 use horahora_ledger::{
-    budgets::room_for_revisions, events::Event, group_mirrors::selection::original_of, missing_parts,
+    budgets::room_for_revisions,
+    events::Event,
+    group_mirrors::{is_held_here, selection::original_of},
+    missing_parts,
 };
 use horahora_protocol::{
     Cid, VideoId, codec, entry::CaptureStart, limits, manifest::Manifest, missing::MissingPart,
@@ -95,8 +98,11 @@ impl Continuations {
         let may_change = video.id.site() == "upload"
             && (row.by.is_some_and(|author| catalogue.groups().counts(&group, &author))
                 || catalogue.captures.last_summary(&orphan.capture, &row)?.version.is_some());
+        let author = row.by.unwrap_or(catalogue.me());
+        let is_held = is_held_here(store, &Batch::default(), video, (&orphan.capture, &author))?;
         let is_paused = catalogue.public_pause.is_on() && catalogue.groups().is_public(&group);
         Ok(is_open
+            && !is_held
             && !may_change
             && !is_paused
             && !audience.withdrawn(&group).has_video(&video.id)?

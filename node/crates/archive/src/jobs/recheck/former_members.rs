@@ -11,6 +11,7 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
+use super::own_captures;
 use crate::{
     jobs::{Deps, recheck_times::plan_first_recheck},
     safety::Census,
@@ -21,7 +22,7 @@ const PAGE: usize = 1_000;
 /// Start of the keys of checks in [`JOBS`].
 const JOB_PREFIX: &[u8] = b"look/";
 
-/// The groups of this node that have or had other members, each with its present ones.
+/// The groups of this node that have or had other members or a mirror, each with its present ones.
 pub(super) type Memberships = BTreeMap<GroupId, BTreeSet<NodeId>>;
 
 /// A video that this node stores, and whose authors in a group no longer look after it.
@@ -70,8 +71,7 @@ impl Orphan {
             let mut holders = vec![me];
             let mut stored = None;
             for (capture, row) in in_group {
-                // A mirror gets changes from its source instead of the site.
-                if group_mirrors::source_of(catalogue, group, capture)?.is_some() {
+                if group_mirrors::relies_on_source(catalogue, group, capture)? {
                     continue;
                 }
                 let counts =
@@ -117,13 +117,16 @@ impl Orphan {
 pub(super) fn memberships(deps: &Deps) -> Memberships {
     let (groups, census) = (deps.catalogue.groups(), deps.safety.census());
     let of = |view: &View| {
-        let is_shared = !view.group.gone.is_empty() || view.group.members.len() > 1;
+        let is_shared = !view.group.gone.is_empty()
+            || view.group.members.len() > 1
+            || group_mirrors::has_mirrored(&deps.store, &view.id).unwrap_or(true);
         (is_shared && groups.takes_part(view)).then(|| (view.id, present_members(&census, view)))
     };
     groups.all().iter().filter_map(|view| of(view)).collect()
 }
 
-/// Plans a check for each video that is assigned to this node and has none. Reads all captures.
+/// Plans a check for each video that is assigned to this node and has none, and for its copies from a source that its group has
+/// taken over. Reads all captures.
 /// Returns the stored videos without an author that may need their first encode.
 pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<Vec<VideoId>, StoreError> {
     let catalogue = &deps.catalogue;
@@ -141,6 +144,17 @@ pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<Vec<
         let mut batch = Batch::default();
         for (key, row) in page? {
             let Ok(capture) = Cid::from_bytes(&key) else { continue };
+            if !planned.contains(&capture)
+                && !running.contains(&row.video)
+                && own_captures::is_checked_copy(catalogue, &capture, &row)?
+                && catalogue.holdings.complete_revision(&capture)?.is_some()
+                && let Some(video) = catalogue.video(&row.video)?.filter(has_usable_link)
+                && !video.all_captures().any(|capture| planned.contains(&capture))
+            {
+                let fetched = catalogue.captures.last_summary(&capture, &row)?.fetched_at;
+                plan_first_recheck(&mut batch, &capture, fetched, clock::now());
+                planned.insert(capture);
+            }
             let mut groups = row.groups.iter().filter_map(|group| memberships.get_key_value(group));
             if !groups.any(|group| lacks_author(catalogue, group, &capture, &row))
                 || catalogue.holdings.complete_revision(&capture)?.is_none()
@@ -171,8 +185,10 @@ pub(super) fn plan_checks(deps: &Deps, memberships: &Memberships) -> Result<Vec<
 }
 
 fn checks_as_author(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, StoreError> {
-    for (capture, _) in catalogue.captures.own(video)? {
-        if !catalogue.captures.is_continued(video, &capture)? {
+    for (capture, row) in own_captures::checked(catalogue, video)? {
+        if !own_captures::is_household(catalogue, &row)
+            && !catalogue.captures.is_continued(video, &capture)?
+        {
             return Ok(true);
         }
     }

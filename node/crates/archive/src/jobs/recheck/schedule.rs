@@ -24,6 +24,7 @@ use parking_lot::Mutex;
 use super::{
     continuations::Continuations,
     former_members::{self, Memberships, Orphan},
+    own_captures,
 };
 use crate::jobs::{Deps, local::is_imported, part_retries::unmark_retry, queue::Queue, rows::job_for};
 
@@ -138,6 +139,11 @@ impl RecheckSchedule {
 
     /// Whether this node stores a video whose author no longer looks after it, and can therefore check it.
     pub(in crate::jobs) fn stands_in_for_author(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        for (capture, row) in self.deps.catalogue.captures.own(video)? {
+            if own_captures::is_checked_copy(&self.deps.catalogue, &capture, &row)? {
+                return Ok(former_members::has_usable_link(video));
+            }
+        }
         Ok(Orphan::of(&self.deps, video)?.is_some())
     }
 
@@ -153,7 +159,7 @@ impl RecheckSchedule {
     pub(in crate::jobs) fn queue_in_turn(&self, videos: &[VideoRow]) -> Result<(), StoreError> {
         let mut due = Vec::new();
         for video in videos.iter().filter(|_| self.is_following.load(Ordering::Relaxed)) {
-            let is_ours = !self.deps.catalogue.captures.authored(video)?.is_empty()
+            let is_ours = !own_captures::checked(&self.deps.catalogue, video)?.is_empty()
                 || Orphan::of(&self.deps, video)?.is_some_and(|orphan| orphan.is_assigned());
             due.extend((is_ours && self.has_regular_checks(video)?).then_some(video));
         }
