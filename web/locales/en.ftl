@@ -3374,6 +3374,7 @@ reason-no-danmaku = it contains no readable danmaku; it is kept, but not shown
 reason-no-image = it is not an image; a frame of the video is shown instead
 reason-being-written = another program is still writing it
 reason-file-vanished = it disappeared before it was stored
+reason-embedded-secrets = it can contain cookies, a playlist and an IP address, so the node stores its own copy of each such file without them; your files are unchanged, so do not pass them on
 reason-import-waits = the import will wait until it is complete
 reason-same-file = it is the same file as { $name }
 reason-unfinished = its download is not finished

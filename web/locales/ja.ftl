@@ -3116,6 +3116,7 @@ reason-no-danmaku = 流れるコメントを読み取れません。保存され
 reason-no-image = 画像ではありません。代わりに動画の一場面を表示します
 reason-being-written = ほかのプログラムが書き込み中です
 reason-file-vanished = 保存される前にファイルがなくなりました
+reason-embedded-secrets = Cookie、再生リスト、IP アドレスが含まれることがあるため、ノードはそれらを除いたコピーを保存します。元のファイルは変更されないので、ほかの人に渡さないでください
 reason-import-waits = 完成するまでインポートを待ちます
 reason-same-file = { $name } と同じファイルです
 reason-unfinished = ダウンロードが完了していません

@@ -3116,6 +3116,7 @@ reason-no-danmaku = 其中没有可读取的弹幕。文件会保留，但不会
 reason-no-image = 它不是图片，将改为显示视频中的一帧
 reason-being-written = 其他程序仍在写入
 reason-file-vanished = 文件在保存之前已消失
+reason-embedded-secrets = 其中可能含有 Cookie、播放列表和 IP 地址，因此节点会另存一份不含这些内容的副本；原文件保持不变，请勿转发给他人
 reason-import-waits = 导入会等待文件完成
 reason-same-file = 与 { $name } 是同一文件
 reason-unfinished = 下载尚未完成

@@ -343,13 +343,16 @@ impl ListedVideos {
         if parts.is_empty() {
             return Ok(Failure::new(Code::Unsupported, "This is a list, not a video."));
         }
-        for part in &mut parts {
-            self.known_ids.use_known_id(part)?;
-        }
+        let found = parts.clone();
         for request in video_row(&self.deps.store, video)?.requests {
             let Some((key, row)) = apply::requests::find(&self.deps.store, &request)? else {
                 continue;
             };
+            let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+            parts.clone_from(&found);
+            for part in &mut parts {
+                self.known_ids.use_known_id(part, &group)?;
+            }
             self.add_found(&key, &row, &parts).await?;
         }
         if let [only] = parts.as_slice() {
