@@ -45,6 +45,7 @@ pub(super) mod approval_details;
 mod default_group;
 pub(super) mod extent;
 mod order;
+mod position;
 mod quick_check;
 pub(super) mod selection;
 pub(super) mod turns;
@@ -53,13 +54,11 @@ mod undated;
 use approval_details::ApprovalDetails;
 use default_group::DefaultGroup;
 use extent::{Extent, is_replaced};
+use position::Position;
 use quick_check::QuickCheck;
 use selection::Selection;
 use undated::Undated;
 
-/// Number of videos that are listed again when an interrupted listing continues, because some may have been deleted
-/// meanwhile.
-const OVERLAP: usize = 200;
 /// The title that YouTube's playlists show for a deleted video.
 const DELETED_TITLE: &str = "[Deleted video]";
 
@@ -123,7 +122,8 @@ impl ListingJob {
             self.list_single(&key, &row, n, video).await
         } else {
             self.recoveries.forget_refusal(&row.url);
-            match self.list_source(&key, &row, n, job).await {
+            let furthest = position::furthest(&self.deps.store, &row, n)?;
+            match self.list_source(&key, &furthest, n, job).await {
                 Err(failure) if is_withheld(failure.code) => self.list_withheld(&key, &row, n, failure).await,
                 listed => listed,
             }
@@ -261,8 +261,8 @@ impl ListingJob {
         let has_gap = gap.is_some_and(|gap| gap.is_tried_next(row, clock::now(), &tool));
         let extent = Extent::of(row, n, has_gap);
         let max = most_videos(&options);
-        // An interrupted listing continues slightly before the place where it stopped. Sites may skip less than that.
-        let skip = usize::try_from(row.reached).unwrap_or(0).saturating_sub(OVERLAP);
+        let mut position = Position::of(&self.deps, row, n, extent)?;
+        let skip = position.skip();
         let range = ListRange { skip, most: max, since: options.since };
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         let mut parts = ListingParts::new(request, n);
@@ -271,6 +271,7 @@ impl ListingJob {
         // Where a site ends a search early, the link's own order decides which of the existing videos are archived.
         let wants_all = extent.is_whole && options.since.is_none();
         let url = if wants_all { job.url.clone() } else { order::for_new_videos(&job.url, &options) };
+        let url = position.link(url);
         let mut lister = ingest.list(&url, range).await?;
         lister.may_be_empty = row.count == 0;
         if extent.is_whole && options.newest.is_none() && quick_check::is_whole_channel(&job.url) {
@@ -284,7 +285,9 @@ impl ListingJob {
         let mut undated = Undated::new(&self.deps, &ingest, row, extent.is_whole);
         loop {
             let known = |item: &Item| undated.is_past(item) || self.may_stop_at(extent, &request, item);
-            let mut page = ingest.next(&mut lister, known).await?;
+            let page = ingest.next(&mut lister, known).await;
+            position.save(&page, &self.listed, &mut parts).await?;
+            let mut page = page?;
             if reached == 0
                 && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page)?
                 && !group.needs_account(&row.url).await?
@@ -294,7 +297,7 @@ impl ListingJob {
             let has_lost_place = reached == 0 && lister.skipped > 0 && self.has_lost_place(row, &page);
             if has_lost_place || (has_read_alone && !is_alone()) {
                 drop(lister);
-                let from_start = RequestRow { reached: OVERLAP as u64, ..row.clone() };
+                let from_start = position::from_start(&self.deps.store, row)?;
                 return Box::pin(self.list_source(key, &from_start, n, job)).await;
             }
             page.truncate(max.saturating_sub(usize::try_from(lister.skipped + reached).unwrap_or(max)));
@@ -342,6 +345,7 @@ impl ListingJob {
             for part in full {
                 self.listed.publish_listing(&group, part).await?;
             }
+            position.advance(videos, lister.before, has_read_alone);
             self.report_progress(&text, now.videos, lister.count);
             if is_last {
                 break;
