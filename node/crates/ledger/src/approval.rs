@@ -30,6 +30,7 @@ mod cases;
 mod exclusions;
 mod history;
 mod judged;
+mod later_tags;
 pub mod search;
 mod votes;
 

@@ -82,6 +82,20 @@ pub(crate) fn entered(
     Ok(all.min_by_key(|revision| (revision.position < ended, revision.position)).map(|revision| revision.at))
 }
 
+/// The manifests of a capture's entries in a group since its last withdrawal, with their signed times, in the order of the feed.
+pub(crate) fn revisions(
+    store: &Store,
+    batch: &Batch,
+    (group, author): (&GroupId, &NodeId),
+    capture: &Cid,
+) -> Result<Vec<(Cid, Timestamp)>, StoreError> {
+    let latest = store.get_after(batch, &PUBLICATIONS, &key_in(group, author, capture))?.unwrap_or_default();
+    let (ended, all) = (latest.withdrawal.max(latest.recall), latest.revisions.iter().chain(&latest.again));
+    let mut current: Vec<_> = all.filter(|revision| revision.position >= ended).collect();
+    current.sort_by_key(|revision| revision.position);
+    Ok(current.into_iter().map(|revision| (revision.manifest, revision.at)).collect())
+}
+
 /// Records the position of a capture that counts, of a withdrawal or of a recall.
 pub(crate) fn record(store: &Store, entry: &Entry, body: &Body, batch: &mut Batch) -> Result<(), StoreError> {
     let (captures, field): (&[Cid], Field) = match body {

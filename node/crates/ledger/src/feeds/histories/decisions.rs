@@ -84,12 +84,7 @@ impl History {
         let hidden =
             (0..VIDEOS).filter(|number| is_hidden(*number) == Some(true) || is_hidden_by_member(*number));
         let hidden: Vec<_> = hidden.collect();
-        // A verdict follows the one that it replaces, so its time can be a few milliseconds ahead.
-        let entries = world.stored(OLD_MEMBER).into_iter().flat_map(|(_, entries)| entries);
-        let latest = entries.map(|blocks| decode_accepted(&blocks.entry).unwrap().at).max().unwrap();
-        while clock::now() <= latest {
-            tokio::task::yield_now().await;
-        }
+        outlast_entries(world).await;
         let promotion = Membership::SetRole { node, role: Some(Role::Admin), keeps_verdicts: false };
         self.take(world, Step::Membership(OLD_MEMBER, promotion)).await;
         assert_eq!(world.view(OLD_MEMBER).unwrap().group.role(&world.node(node).me()), Some(Role::Admin));
@@ -148,6 +143,16 @@ impl History {
             }
             _ => None,
         })
+    }
+}
+
+/// Waits until the clock has passed all entries. A verdict follows the one that it replaces, so its time can be a few
+/// milliseconds ahead.
+async fn outlast_entries(world: &World) {
+    let entries = world.stored(OLD_MEMBER).into_iter().flat_map(|(_, entries)| entries);
+    let latest = entries.map(|blocks| decode_accepted(&blocks.entry).unwrap().at).max().unwrap();
+    while clock::now() <= latest {
+        tokio::task::yield_now().await;
     }
 }
 
