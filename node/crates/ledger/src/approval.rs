@@ -14,7 +14,7 @@ use horahora_protocol::{
     approval::{Approve, Reach, Rules, Ruling, Step, Subject},
     belonging::{Belonging, History, Vote, approvals, decision},
     entry::{Body, Entry},
-    group::{GroupId, Role},
+    group::{GroupId, Place, Role},
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
@@ -225,6 +225,17 @@ impl Approvals {
     pub fn appointed_at(&self, group: &GroupId, node: &NodeId) -> Result<Option<Timestamp>, StoreError> {
         let Some(view) = self.groups.get(group) else { return Ok(None) };
         Ok(self.timeline(&view)?.appointments.get(node).copied())
+    }
+
+    /// Whether an entry counts as an admin's, and was signed after the appointment of its writer.
+    pub(crate) fn is_written_as_admin(&self, view: &Arc<View>, place: &Place) -> Result<bool, StoreError> {
+        if !view.group.is_from_admin(place) {
+            return Ok(false);
+        }
+        let Some(since) = self.timeline(view)?.appointments.get(&place.node).copied() else {
+            return Ok(true);
+        };
+        Ok(history::time_of(&self.store, view, place)?.is_none_or(|at| at >= since))
     }
 
     /// The earliest time with which a decision of this node follows its appointments in these groups.

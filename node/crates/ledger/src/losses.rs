@@ -25,7 +25,7 @@ use crate::{
     catalogue::{Catalogue, Version},
     copies::Copies,
     feeds::{Feeds, FeedsError},
-    groups::{Groups, View, key_of},
+    groups::{View, key_of},
     keeping, permits,
 };
 
@@ -174,9 +174,13 @@ pub fn removals(
     for (capture, row) in catalogue.captures.of(video)? {
         let rows = catalogue.store.scan(&ACCEPTED_LOSSES, &capture.to_bytes(), None, usize::MAX)?;
         lost_at = lost_at.max(rows.iter().map(|(_, row)| row.at).max());
-        let binds =
-            |row| matches!(judge(catalogue.groups(), row), Consent::Binding(bound) if bound == *group);
-        are_bound.extend(row.groups.contains(group).then(|| rows.iter().any(|(_, row)| binds(row))));
+        if row.groups.contains(group) {
+            let mut is_bound = false;
+            for (_, row) in &rows {
+                is_bound |= matches!(judge(catalogue, row)?, Consent::Binding(bound) if bound == *group);
+            }
+            are_bound.push(is_bound);
+        }
     }
     let is_subject =
         |view: Arc<View>| view.group.is_governed() && view.group.role(requester) != Some(Role::Admin);
@@ -213,7 +217,7 @@ pub fn unconfirmed_videos(catalogue: &Catalogue) -> Result<BTreeSet<VideoId>, St
     let mut videos = BTreeSet::new();
     for page in catalogue.store.pages(&ACCEPTED_LOSSES, b"", PAGE) {
         for (_, row) in page? {
-            if matches!(judge(catalogue.groups(), &row), Consent::Unconfirmed(..)) {
+            if matches!(judge(catalogue, &row)?, Consent::Unconfirmed(..)) {
                 videos.extend(catalogue.captures.row(&row.capture)?.map(|capture| capture.video));
             }
         }
@@ -245,19 +249,18 @@ pub fn forget_restored(catalogue: &Catalogue) -> Result<(), StoreError> {
 fn consents(catalogue: &Catalogue, capture: &Cid, groups: &[GroupId]) -> Result<Vec<Consent>, StoreError> {
     let mut rows = catalogue.store.scan(&ACCEPTED_LOSSES, &capture.to_bytes(), None, usize::MAX)?;
     rows.retain(|(_, row)| row.group.is_none_or(|group| groups.contains(&group)));
-    Ok(rows.iter().map(|(_, row)| judge(catalogue.groups(), row)).collect())
+    rows.iter().map(|(_, row)| judge(catalogue, row)).collect()
 }
 
-fn judge(groups: &Groups, row: &LossRow) -> Consent {
-    let Some(group) = row.group else { return Consent::Local };
-    match row.place.zip(groups.get(&group)) {
-        Some(((node, incarnation, seq), view))
-            if view.group.is_governed() && !view.group.is_from_admin(&Place { node, incarnation, seq }) =>
-        {
-            Consent::Unconfirmed(group, node)
-        }
-        _ => Consent::Binding(group),
+fn judge(catalogue: &Catalogue, row: &LossRow) -> Result<Consent, StoreError> {
+    let Some(group) = row.group else { return Ok(Consent::Local) };
+    if let Some(((node, incarnation, seq), view)) = row.place.zip(catalogue.groups().get(&group))
+        && view.group.is_governed()
+        && !catalogue.approvals().is_written_as_admin(&view, &Place { node, incarnation, seq })?
+    {
+        return Ok(Consent::Unconfirmed(group, node));
     }
+    Ok(Consent::Binding(group))
 }
 
 /// Neither the deleting node's own decision nor the consent of another group confirms a deletion.

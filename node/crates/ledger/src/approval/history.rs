@@ -137,7 +137,7 @@ fn in_order<Rank>(
     })
 }
 
-fn time_of(store: &Store, view: &View, place: &Place) -> Result<Option<Timestamp>, StoreError> {
+pub(super) fn time_of(store: &Store, view: &View, place: &Place) -> Result<Option<Timestamp>, StoreError> {
     let feed = FeedId { group: view.id, node: place.node, incarnation: place.incarnation };
     let blocks = store.get(&ENTRIES, &entry_key(&feed, place.seq))?;
     Ok(blocks.and_then(|blocks| decode_accepted(&blocks.entry)).map(|entry| entry.at))

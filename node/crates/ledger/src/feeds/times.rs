@@ -39,6 +39,7 @@ fn latest_replaced(
         }
         Body::Capture(body) => return publications::latest_time(catalogue, &body.capture),
         Body::Verdict(_) | Body::Block(_) => return catalogue.approvals.latest_time(group, body),
+        Body::AcceptedLoss(_) => return catalogue.approvals.appointed_at(group, &catalogue.me()),
         Body::Origin(origin) => {
             let states = site_states::of(store, &origin.video)?;
             return Ok(states.last().map(|state| state.at));

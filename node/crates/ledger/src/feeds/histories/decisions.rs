@@ -18,7 +18,10 @@ use super::{
     steps::{Clock, Membership, Step, Write, Writers},
     world::{Nodes, OLD_MEMBER, VIDEOS, World},
 };
-use crate::objections::{Objection, objection};
+use crate::{
+    losses,
+    objections::{Objection, objection},
+};
 
 const HISTORIES: u64 = 10;
 const STEPS_PER_PROMOTION: usize = 20;
@@ -48,6 +51,30 @@ async fn decisions_of_admins_take_effect_and_outlast_promotions() {
         nodes = world.end().await;
     }
     assert!(confirmed > 0, "no decision covered an archived video");
+}
+
+#[tokio::test]
+async fn a_promotion_confirms_no_earlier_deletion() {
+    const MEMBER: usize = 2;
+    let (world, mut history) = (World::new(Nodes::open().await, 0, false).await, History::default());
+    history.take(&world, Step::Membership(OLD_MEMBER, Membership::Govern(true))).await;
+    history.take(&world, Step::Write(MEMBER, Write::Capture(0), Clock::Right)).await;
+    let catalogue = &world.node(OLD_MEMBER).catalogue;
+    let video = catalogue.video(&world.video(0)).unwrap().unwrap();
+    let captures = [video.capture.unwrap()];
+    let is_given_up =
+        || losses::removals(catalogue, &video, &world.group, &world.node(3).me()).unwrap().is_given_up;
+    losses::publish(world.node(MEMBER), world.group, &captures).await.unwrap();
+    world.sync(MEMBER, OLD_MEMBER).await;
+    assert!(losses::unconfirmed_videos(catalogue).unwrap().contains(&video.id));
+
+    history.promote(&world, MEMBER).await.unwrap();
+    assert!(!is_given_up());
+
+    world.sync(OLD_MEMBER, MEMBER).await;
+    losses::publish(world.node(MEMBER), world.group, &captures).await.unwrap();
+    world.sync(MEMBER, OLD_MEMBER).await;
+    assert!(is_given_up(), "the new admin can confirm its own deletion");
 }
 
 impl History {
