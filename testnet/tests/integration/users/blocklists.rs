@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
-    groups::{GROUP, form_group},
+    groups::{GROUP, form_group, request_in_group},
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     storage::blob_path,
@@ -176,6 +176,25 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     let words: Vec<_> =
         list["items"].as_array().unwrap().iter().map(|row| row["reason"].as_str().unwrap()).collect();
     assert_eq!(words, ["lets everybody in", "a court says so"]);
+}
+
+#[tokio::test]
+async fn a_member_leaves_the_downloads_that_it_has_blocked_to_the_others() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    form_group(&nodes).await;
+    // Each node blocks one video, and requests it, so that it usually gets the first claim.
+    for (blocker, other, name) in [(&nodes[0], &nodes[1], "fx1"), (&nodes[1], &nodes[0], "fxt1")] {
+        let measure = json!({ "kind": "video", "id": format!("fixtube:{name}"), "action": "take-down", "reason": "A test" });
+        blocker.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
+        request_in_group(blocker, &format!("{}/fixtube/watch/{name}", fixture.site())).await;
+        let path = format!("/api/v1/videos/fixtube%3A{name}");
+        let plays = async || {
+            let Ok(video) = other.get_as_admin(&path).await else { return Ok(false) };
+            Ok(other.play_through(&video).await.is_ok_and(|played| played > 0))
+        };
+        other.until("the other member plays the video", plays).await.unwrap();
+    }
 }
 
 #[tokio::test]
