@@ -120,13 +120,16 @@ fn print_undecided(videos: &[UndecidedVideo]) {
 }
 
 fn is_safe(safety: &ArchiveSafety) -> bool {
-    has_safe_videos(safety) && safety.unsent_changes == 0 && !safety.needs_backup_file
+    has_safe_videos(safety)
+        && safety.unsent_changes == 0
+        && safety.awaited_groups == 0
+        && !safety.needs_backup_file
 }
 
 /// Whether only changes are missing that are on their way. The first member is this node.
 fn is_sending(safety: &ArchiveSafety) -> bool {
     has_safe_videos(safety)
-        && safety.unsent_changes > 0
+        && (safety.unsent_changes > 0 || safety.awaited_groups > 0)
         && safety.members.iter().skip(1).any(|one| one.connected)
 }
 
@@ -151,6 +154,10 @@ fn print_overview(safety: &ArchiveSafety) {
         0 if safety.overwritten.is_some() => {
             print("The archive is not safe: the earlier content of an overwritten file is lost.")
         }
+        0 if safety.awaited_groups > 0 => print(format_args!(
+            "The archive is not safe yet: the restored node waits for a member of {}.",
+            counted(safety.awaited_groups, "group", "groups")
+        )),
         0 if safety.needs_backup_file => print(
             "The archive is not safe: a new node could reach none of your friends, so the recovery phrase alone would restore nothing. Run `horahora backup FILE`, and keep that file on another disk.",
         ),

@@ -111,6 +111,7 @@ pub(crate) async fn api(
         restoring: summary.restoring,
         leftovers: summary.leftovers.0,
         unsent_changes: report.copies.unsent_changes()?,
+        awaited_groups: report.copies.awaited_groups(),
         needs_backup_file: report.copies.needs_backup_file()?,
         overwritten: overwritten(&report.file_versions, &report.visibility, viewer)?,
         undecided: undecided(&report.copies, viewer).await?,

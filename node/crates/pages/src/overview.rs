@@ -159,6 +159,7 @@ fn add_facts(
     facts.downloads =
         totals.and_then(|totals| downloads::counts(&services.download_counter, visit, totals).ok());
     facts.needs_backup_file = facts.is_admin && services.copies.needs_backup_file()?;
+    facts.awaited_groups = services.copies.awaited_groups();
     facts.unsent_changes = services.copies.unsent_changes().unwrap_or_default();
     if facts.is_moderator {
         facts.reports = reports::open_count(&services.reports, visit.viewer).unwrap_or(0);

@@ -23,6 +23,8 @@ pub struct ArchiveSafety {
     #[serde(default)]
     pub unsent_changes: usize,
     #[serde(default)]
+    pub awaited_groups: usize,
+    #[serde(default)]
     pub needs_backup_file: bool,
     pub overwritten: Option<OverwrittenVideos>,
     #[serde(default)]

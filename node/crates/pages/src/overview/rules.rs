@@ -40,6 +40,8 @@ pub(super) struct Facts {
     pub(super) reports: usize,
     /// Number of the changes that no friend has yet.
     pub(super) unsent_changes: usize,
+    /// Number of the groups in which a restored node waits for a member.
+    pub(super) awaited_groups: usize,
     /// Whether the recovery phrase alone would restore nothing.
     pub(super) needs_backup_file: bool,
     pub(super) findings: Vec<Finding>,
@@ -189,7 +191,9 @@ pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
         _ if has(Urgency::Now) => StateView::new("bad", "warn", tr("overview-urgent")),
         None => StateView::new("", "clock", tr("overview-unknown")),
         _ if needs_action => StateView::of("needs-operator"),
-        Some((safe, all)) if safe == all && all > 0 && facts.unsent_changes == 0 => {
+        Some((safe, all))
+            if safe == all && all > 0 && facts.unsent_changes == 0 && facts.awaited_groups == 0 =>
+        {
             let DownloadCounts { active, failed, has_missing, .. } = facts.downloads.unwrap_or_default();
             let is_complete = active + failed == 0 && !has_missing && !has(Urgency::Soon);
             StateView::new(if is_complete { "ok" } else { "" }, "shield", tr("state-safe"))
@@ -366,6 +370,7 @@ mod tests {
         assert_eq!(outcome(&Facts { videos: None, ..safe() }), "");
         assert_eq!(outcome(&Facts { downloads: None, ..safe() }), "");
         assert_eq!(outcome(&Facts { videos: Some((8, 9)), ..safe() }), "busy");
+        assert_eq!(outcome(&Facts { awaited_groups: 1, ..safe() }), "busy");
         let unrestorable = Facts { needs_backup_file: true, ..safe() };
         assert_eq!(verdict(&unrestorable, &[]).state, StateView::of("needs-operator"));
         assert_eq!(outcome(&Facts { unsent_changes: 1, ..safe() }), "busy /friends");

@@ -255,6 +255,12 @@ impl Copies {
         Ok(self.safety.unsent_changes()?.max(files) + revisions)
     }
 
+    /// Number of the groups in which a restored node waits for a member. Their videos may be missing from all counts.
+    #[must_use]
+    pub fn awaited_groups(&self) -> usize {
+        self.catalogue.out_of_date.awaited_groups().len()
+    }
+
     /// Whether the recovery phrase alone would restore nothing, although members have a backup.
     pub fn needs_backup_file(&self) -> Result<bool, ApiError> {
         let last = self.catalogue.store.get(&BACKUP_AT, BACKUP_KEY)?;
