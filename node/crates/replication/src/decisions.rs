@@ -34,6 +34,7 @@ pub use entries::{retain_local_entries, set_revisions};
 pub use files::{AdaptSettings, note_adapted_files};
 use folder::{BatchFolder, LOG, LOG_KEY, LogRow};
 pub use folder::{INBOX, Logged};
+pub(crate) use merge::is_recently_restored;
 pub use merge::{ASKS_FRIENDS, ASKS_FRIENDS_KEY, StoppedNode};
 pub use released::{open_backup, open_batches};
 
@@ -119,13 +120,14 @@ impl DecisionLog {
         spawn_blocking(read).await?
     }
 
-    /// All decisions as one batch, with the entries of small groups only. This blocks.
-    pub(crate) fn snapshot(&self) -> Result<RecordBatch> {
+    /// All decisions as one batch, with the entries of small groups only. `is_only_copy` if no friend takes the log. This blocks.
+    pub(crate) fn snapshot(&self, is_only_copy: bool) -> Result<RecordBatch> {
         let Parts { dir, catalogue, .. } = &*self.0;
         let decisions = catalogue.store.decisions();
         files::note(dir, &catalogue.store)?;
         let until = decisions.latest().change;
-        let small_groups = entries::small_groups(&catalogue.store)?;
+        let small_groups =
+            entries::small_groups(&catalogue.store, is_only_copy.then(|| catalogue.groups().local()))?;
         let mut batch = RecordBatch::new(clock::now(), decisions.all_with_entries_of(&small_groups)?);
         files::fill(dir, &mut batch.records);
         batch.until = until;

@@ -34,7 +34,9 @@ use tokio::{
 
 use crate::{
     backup::{PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup},
-    decisions::{DecisionLog, RecordBatch, open_backup, pad, rules::MAX_URGENT_PAUSE_MS, seal},
+    decisions::{
+        DecisionLog, RecordBatch, is_recently_restored, open_backup, pad, rules::MAX_URGENT_PAUSE_MS, seal,
+    },
 };
 
 /// Number of members that should store the backup, if there are enough.
@@ -185,11 +187,12 @@ impl PeerBackups {
         let peers = if catalogue.out_of_date.awaits_log() { net.readable_peers() } else { net.peers() };
         state.checked.retain(|node, since| peers.get(node).is_some_and(|peer| peer.since == *since));
         state.failures.retain(|node, _| peers.contains_key(node));
+        let is_restored = is_recently_restored(&catalogue.store)?;
         let mut members = Vec::new();
         for (node, peer) in peers {
             let is_member = catalogue.groups().is_fellow(&node);
             // A restored node may not know yet that a node is a member.
-            if !(is_member || peer.follow) || !state.is_due(&node) {
+            if !(is_member || peer.follow || is_restored) || !state.is_due(&node) {
                 continue;
             }
             if !state.checked.contains_key(&node) {
@@ -257,6 +260,10 @@ impl PeerBackups {
         last.known.sort_unstable();
         if at != Some(last.at) {
             last.with.remove(&node);
+        }
+        // The awaited members may be gone, and this one has shown that it has a later backup.
+        if is_adopted && !last.awaited.is_empty() {
+            last.awaited.insert(node);
         }
         last.unreachable.remove(&node);
         if catalogue.groups().is_fellow(&node) && !bootstrap::is_dialable(net, &node).await {
@@ -339,7 +346,7 @@ struct Made {
 }
 
 fn make(Deps { key, log, safety, .. }: &Deps) -> Result<Made> {
-    let mut batch = log.snapshot()?;
+    let mut batch = log.snapshot(!safety.has_taker_of_log())?;
     // A damaged record of a video must not prevent the backup of the accounts.
     batch.names = unshared::current(safety).unwrap_or_else(|error| {
         tracing::warn!("could not list unshared videos for the backup: {error}");

@@ -18,6 +18,7 @@ use crate::support::{
 
 mod ages;
 mod allowed;
+mod community;
 mod groups;
 mod sources;
 mod steps;

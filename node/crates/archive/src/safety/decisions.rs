@@ -19,7 +19,7 @@ use horahora_storage::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Census, VersionCopies};
+use super::{Census, Safety, VersionCopies};
 
 mod entries;
 
@@ -73,6 +73,14 @@ fn is_available(census: &Census<'_>, node: &NodeId) -> bool {
     catalogue.groups().is_fellow(node)
         && census.offline_ms(&catalogue.groups().local(), node) < Some(MAX_OFFLINE_MS)
         && catalogue.encrypted.keeper(node).is_none_or(|row| row.standing != Standing::Frozen)
+}
+
+impl Safety {
+    /// Whether a friend takes the whole log. Otherwise a restore has only the snapshot at members.
+    #[must_use]
+    pub fn has_taker_of_log(&self) -> bool {
+        !takers_of_log(&self.catalogue).is_empty()
+    }
 }
 
 /// The friends that take the whole log, unlike the members with a snapshot.

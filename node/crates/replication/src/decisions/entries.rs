@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use horahora_ledger::{
+    apply::requests,
     catalogue::{Catalogue, Transaction},
     feeds::{AcceptError, Feeds, membership},
     groups::local_group,
@@ -65,12 +66,34 @@ pub(super) async fn apply(catalogue: &Catalogue, feeds: &Feeds, records: &[Recor
 }
 
 /// The groups for whose entries the snapshot at members has space. A part of a group would restore an earlier state.
-pub(super) fn small_groups(store: &Store) -> Result<BTreeSet<GroupId>, StoreError> {
+/// The `local` group gets the remaining space if it has a subscription, which has no video that could count as unsafe.
+pub(super) fn small_groups(store: &Store, local: Option<GroupId>) -> Result<BTreeSet<GroupId>, StoreError> {
     let mut sizes = Vec::new();
     for group in store.decisions().logged_groups()? {
         sizes.push((store.decisions().entry_bytes(&group)?, group));
     }
-    Ok(fitting(sizes, MAX_SNAPSHOT_ENTRY_BYTES))
+    let mut groups = fitting(sizes.clone(), MAX_SNAPSHOT_ENTRY_BYTES);
+    let used: usize = sizes.iter().filter(|(_, group)| groups.contains(group)).map(|(bytes, _)| bytes).sum();
+    if let Some(local) = local
+        && used + store.decisions().entry_bytes(&local)? <= MAX_SNAPSHOT_ENTRY_BYTES
+        && has_subscription(store, &local)?
+    {
+        groups.insert(local);
+    }
+    Ok(groups)
+}
+
+/// Reads all entries of the group, which must be small.
+fn has_subscription(store: &Store, group: &GroupId) -> Result<bool, StoreError> {
+    for (_, blocks) in store.scan(&ENTRIES, &group.to_bytes(), None, usize::MAX)? {
+        if let Some((_, row)) = requests::find(store, &Cid::of(Codec::DagCbor, &blocks.entry))?
+            && requests::options_of(&row).follow
+            && !requests::is_local(&row.url)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Removes the entries of all groups but the local one.

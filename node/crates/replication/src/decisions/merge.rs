@@ -34,6 +34,10 @@ use crate::backup::{PEER_BACKUP, PEER_BACKUP_KEY, note_older_database};
 /// Whether friends may have encrypted copies that this database does not know, under [`ASKS_FRIENDS_KEY`].
 pub const ASKS_FRIENDS: Table<bool> = Table::named("meta");
 pub const ASKS_FRIENDS_KEY: &[u8] = b"local/asks_friends";
+/// The time of the last restore. The other marks of a restore end before a member of an unknown group may have connected.
+const RESTORED_AT: Table<Timestamp> = Table::named("meta");
+const RESTORED_AT_KEY: &[u8] = b"local/restored_at";
+const RECENT_MS: u64 = 30 * clock::DAY_MS;
 const ACCOUNTS: Table<()> = Table::named("people");
 const SESSIONS: Table<()> = Table::named("sessions");
 /// The keys of the sessions in a backup file. Any of them may have ended since, so they end when a newer source appears.
@@ -146,6 +150,7 @@ impl StoppedNode<'_> {
     pub(crate) fn note_restore(self) -> Result<(), StoreError> {
         self.store.put(&RESTORED, RESTORED_KEY, &true)?;
         self.store.put(&ASKS_FRIENDS, ASKS_FRIENDS_KEY, &true)?;
+        self.store.put(&RESTORED_AT, RESTORED_AT_KEY, &clock::now())?;
         note_older_database(self.store)
     }
 
@@ -182,6 +187,12 @@ impl StoppedNode<'_> {
         }
         Ok(has_new_settings)
     }
+}
+
+/// Whether the node may still meet members of groups that it has joined after its backup.
+pub(crate) fn is_recently_restored(store: &Store) -> Result<bool, StoreError> {
+    let at = if_readable(store.get(&RESTORED_AT, RESTORED_AT_KEY))?;
+    Ok(at.is_some_and(|at| clock::now().ms_since(at) < RECENT_MS))
 }
 
 /// Whether a batch has a decision that the database lacks.
