@@ -3198,6 +3198,7 @@ reason-size-unknown = Download stopped: the site does not report the size of the
 reason-same-video = This is the same video as { $name }, which is already archived.
 reason-archived = This video is already archived.
 reason-still-archiving = Another node is still archiving this video. The copy is made when that is done.
+reason-left-to-others = Another member has to download this video, because a block covers this node's copy.
 reason-stays-deleted = This video was deleted on this node. To store it here again, add its link.
 reason-given-up = An admin of the group has given this video up. Only an admin can add it again.
 reason-copy-large = This video takes { $bytes } bytes, but { $expected } were reported. To copy it anyway, choose “Keep a copy here”.

@@ -2940,6 +2940,7 @@ reason-size-unknown = サイズの分からない動画が空き容量の半分�
 reason-same-video = アーカイブ済みの { $name } と同じ動画です。
 reason-archived = この動画はアーカイブ済みです。
 reason-still-archiving = ほかのノードがこの動画をアーカイブ中です。完了後にコピーします。
+reason-left-to-others = このノードのコピーはブロックの対象になるため、この動画は他のメンバーがダウンロードします。
 reason-stays-deleted = この動画はこのノードで削除されました。もう一度保存するには、リンクを追加してください。
 reason-given-up = グループの管理者がこの動画をあきらめました。再び追加できるのは管理者だけです。
 reason-copy-large = この動画は { $bytes } バイトありますが、申告されたサイズは { $expected } バイトでした。それでも保存するには「このノードに保存」を選んでください。

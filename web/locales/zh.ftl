@@ -2940,6 +2940,7 @@ reason-size-unknown = 已停止下载：网站未提供视频大小，且视频�
 reason-same-video = 与已归档的 { $name } 是同一个视频。
 reason-archived = 该视频已归档。
 reason-still-archiving = 其他节点仍在归档该视频，完成后会复制。
+reason-left-to-others = 本节点的副本会被屏蔽，因此此视频需由其他成员下载。
 reason-stays-deleted = 此视频已在本节点上删除。如需再次存储，请添加它的链接。
 reason-given-up = 群组的管理员已放弃此视频。只有管理员可以再次添加它。
 reason-copy-large = 该视频实际占用 { $bytes } 字节，而声明的大小是 { $expected } 字节。仍要复制的话，请点“保存到本节点”。

@@ -16,7 +16,7 @@ use horahora_system::clock;
 use super::{
     archive::{Archive, Reader},
     steps::{Clock, Membership, Step, Write, Writers},
-    world::{Nodes, OLD_MEMBER, VIDEOS, World},
+    world::{NEWCOMER, Nodes, OLD_MEMBER, VIDEOS, World},
 };
 use crate::{
     losses,
@@ -75,6 +75,39 @@ async fn a_promotion_confirms_no_earlier_deletion() {
     losses::publish(world.node(MEMBER), world.group, &captures).await.unwrap();
     world.sync(MEMBER, OLD_MEMBER).await;
     assert!(is_given_up(), "the new admin can confirm its own deletion");
+}
+
+#[tokio::test]
+async fn a_tag_that_the_site_adds_after_its_block_hides_no_video() {
+    let (world, mut history) = (World::new(Nodes::open().await, 0, false).await, History::default());
+    let block = Write::Block { videos: 0, has_tag: true, reach: Reach::Group, covers_earlier: true };
+    let rejected = |node: usize| -> Vec<u8> {
+        let video = |number: u8| world.node(node).catalogue.video(&world.video(number)).unwrap().unwrap();
+        (0..VIDEOS).filter(|number| video(*number).is_rejected_in(&world.group)).collect()
+    };
+    for (node, write) in [
+        (2, Write::CaptureWithoutTag(0)),
+        (2, Write::CaptureWithoutTag(1)),
+        (2, Write::CaptureWithoutTag(2)),
+        (2, Write::Capture(2)),
+        (OLD_MEMBER, block.clone()),
+        (2, Write::Capture(0)),
+        (3, Write::Capture(1)),
+        (2, Write::Capture(3)),
+        (2, Write::CaptureWithoutTag(4)),
+        (2, Write::Capture(4)),
+    ] {
+        history.take(&world, Step::Write(node, write, Clock::Right)).await;
+        outlast_entries(&world).await;
+    }
+    world.add_newcomer(&mut Rng::with_seed(0)).await;
+    world.sync_all().await;
+    for node in (0..MEMBERS).chain([NEWCOMER]) {
+        assert_eq!(rejected(node), [2, 3], "node {node}");
+    }
+
+    history.take(&world, Step::Write(OLD_MEMBER, block, Clock::Right)).await;
+    assert_eq!(rejected(OLD_MEMBER), [0, 1, 2, 3, 4], "a new block covers the present tags");
 }
 
 impl History {

@@ -93,6 +93,7 @@ pub(super) enum Write {
     Take { pick: usize, video: u8 },
     Listing { pick: usize, videos: u8 },
     Capture(u8),
+    CaptureWithoutTag(u8),
     Withdraw { video: u8, is_recall: bool },
     WithdrawRequest(usize),
     Verdict { videos: u8, has_tag: bool, ruling: Ruling, step: approval::Step },
@@ -160,7 +161,8 @@ fn any_write() -> impl Strategy<Value = Write> {
         3 => (pick(), 0..1_u8 << VIDEOS).prop_map(|(pick, videos)| Write::Filter { pick, videos }),
         1 => (pick(), video()).prop_map(|(pick, video)| Write::Take { pick, video }),
         3 => (pick(), videos()).prop_map(|(pick, videos)| Write::Listing { pick, videos }),
-        6 => video().prop_map(Write::Capture),
+        4 => video().prop_map(Write::Capture),
+        2 => video().prop_map(Write::CaptureWithoutTag),
         3 => (video(), any::<bool>()).prop_map(|(video, is_recall)| Write::Withdraw { video, is_recall }),
         1 => pick().prop_map(Write::WithdrawRequest),
         5 => (videos(), any::<bool>(), ruling, step)
@@ -368,10 +370,8 @@ impl Writers {
                     last: true,
                 })
             }),
-            Write::Capture(video) => {
-                self.captured.insert((node, video));
-                Some(Body::Capture(self.capture(world, node, world.video(video))))
-            }
+            Write::Capture(video) => Some(self.revision(world, node, video, true)),
+            Write::CaptureWithoutTag(video) => Some(self.revision(world, node, video, false)),
             Write::Withdraw { video, is_recall } => return self.withdrawals(world, node, video, is_recall),
             Write::WithdrawRequest(pick) => {
                 picked(&self.requests, pick).filter(|(writer, _)| *writer == node).map(|(_, request)| {
@@ -476,6 +476,15 @@ impl Writers {
         let body = Withdrawal { v: 1, captures: vec![capture_id(node, &video)], requests: Vec::new() };
         self.withdrawn.entry(node).or_default().insert(video);
         vec![if is_recall { Body::Recall(body) } else { Body::Withdrawal(body) }]
+    }
+
+    fn revision(&mut self, world: &World, node: usize, video: u8, has_tag: bool) -> Body {
+        self.captured.insert((node, video));
+        let mut capture = self.capture(world, node, world.video(video));
+        if !has_tag && let Some(summary) = &mut capture.summary {
+            summary.tags.clear();
+        }
+        Body::Capture(capture)
     }
 
     /// A node has one capture of each video, and each further entry is a new revision.
