@@ -2657,6 +2657,7 @@ post-sharing-withdraw = Withdraw videos from the node's own public group
 post-videos-video-visibility = Withdraw a video from the public, publish it, or add it to a group
     .answer-200 = The new audience.
 type-ArchiveSafety = The safety of the archive.
+    .awaited_groups = Number of the groups in which a restored node still waits for a member. Their videos may be missing from all counts.
     .needs_backup_file = Whether a restore needs a new backup file, because a new node could reach no member that has a backup.
     .unsent_changes = Number of the changes that no friend or member has yet. Decisions count up to 1,000. A restore would lose them. Zero without other members.
     .leftovers = Number of others' videos that stayed after their withdrawal or the end of their mirror. They are not counted in `states` until an admin keeps them.

@@ -2568,6 +2568,7 @@ post-sharing-withdraw = 从节点自己的公开群组撤回视频
 post-videos-video-visibility = 撤回视频的公开、公开视频或把它添加到群组
     .answer-200 = 新的可见范围。
 type-ArchiveSafety = 存档的安全状况。
+    .awaited_groups = 恢复后的节点仍在等待成员的群组数。这些群组的视频可能未计入统计。
     .needs_backup_file = 是否因新节点无法连接任何存有备份的成员，而需要新的备份文件才能恢复。
     .unsent_changes = 尚未送达任何好友或成员的更改数。操作最多计到 1,000。恢复会丢失这些更改。没有其他成员时为 0。
     .leftovers = 撤回或镜像结束后遗留的他人视频数量。管理员保存之前不计入 `states`。

@@ -53,6 +53,7 @@ mod former_members;
 mod own_captures;
 pub(super) mod schedule;
 mod stand_in;
+mod unplanned;
 
 use changes::{Archived, Changes, Offered};
 use continuations::Continuations;

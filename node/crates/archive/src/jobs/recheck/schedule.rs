@@ -13,7 +13,7 @@ use horahora_ledger::keeping;
 use horahora_protocol::{Cid, Timestamp, VideoId, step_limit::StepLimit};
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{JOBS, JobKey, JobRow, RECHECKS, VideoRow, due_of},
+    tables::{JOBS, JobKey, JobRow, RECHECKS, VideoRow, due_key, due_of},
 };
 use horahora_system::{
     clock,
@@ -24,7 +24,7 @@ use parking_lot::Mutex;
 use super::{
     continuations::Continuations,
     former_members::{self, Memberships, Orphan},
-    own_captures,
+    own_captures, unplanned,
 };
 use crate::jobs::{Deps, local::is_imported, part_retries::unmark_retry, queue::Queue, rows::job_for};
 
@@ -72,9 +72,13 @@ impl RecheckSchedule {
         let rechecks = Arc::clone(self);
         tasks.spawn("looks", async move {
             let mut ticks = tokio::time::interval(TICK);
-            let mut planned_for = None;
+            let (mut planned_for, mut own_planned_on) = (None, None);
             loop {
                 ticks.tick().await;
+                let today = Some(clock::maintenance_day(clock::now()));
+                if std::mem::replace(&mut own_planned_on, today) != today {
+                    rechecks.plan_own().await;
+                }
                 // Holders change all the time, so their changes wait for the next day.
                 let memberships = former_members::memberships(&rechecks.deps);
                 let state =
@@ -88,6 +92,13 @@ impl RecheckSchedule {
                 }
             }
         });
+    }
+
+    async fn plan_own(&self) {
+        let (deps, queue) = (Arc::clone(&self.deps), Arc::clone(&self.queue));
+        if let Ok(Err(error)) = spawn_blocking(move || unplanned::plan_checks(&deps, &queue)).await {
+            tracing::error!("could not plan the missing checks of this node's downloads: {error}");
+        }
     }
 
     /// Plans the checks and the first encodes that this node makes in place of other members.
@@ -110,17 +121,22 @@ impl RecheckSchedule {
 
     fn queue_due(&self, now: Timestamp) -> Result<(), StoreError> {
         let due: Vec<_> = self.deps.store.scan(&RECHECKS, b"", None, AT_ONCE.get())?;
-        for (key, _) in due {
+        for (key, fetched) in due {
             let Some((at, capture)) = due_of(&key).filter(|(at, _)| *at <= now) else { break };
             let video = self.video_to_check(&capture)?;
+            let awaits_data = unplanned::awaits_data(&self.deps, &capture)?;
             let _changing = self.deps.store.changing();
             let mut batch = Batch::default();
             batch.remove(&RECHECKS, &key);
             if let Some(video) = video
                 && !keeping::is_deleted(&self.deps.store, &video.id)?
             {
-                tracing::debug!(video = %video.id, due = at.0, "archived video is due for a check on its original site");
-                self.put_recheck_job(&video, &mut batch)?;
+                if awaits_data {
+                    batch.put(&RECHECKS, &due_key(now.plus_ms(clock::DAY_MS), &capture), &fetched);
+                } else {
+                    tracing::debug!(video = %video.id, due = at.0, "archived video is due for a check on its original site");
+                    self.put_recheck_job(&video, &mut batch)?;
+                }
             }
             self.deps.store.write(batch)?;
         }
