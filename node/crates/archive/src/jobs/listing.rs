@@ -325,12 +325,7 @@ impl ListingJob {
             let videos = lister.skipped + reached;
             let now = Reached { n, title: &title, list: lister.list, videos, has_read_alone };
             self.note_deleted(&page, &lister, &group)?;
-            let is_news = |item: &&Item| {
-                extent.publishes_known || !is_listed(&self.deps.catalogue, &request, &item.id)
-                    // The other members then retry the download, for which this node may have no disk space.
-                    || (!row.by_itself && horahora_ledger::failures::has_video(&self.deps.store, &item.id))
-            };
-            let news: Vec<_> = page.iter().filter(is_news).collect();
+            let news: Vec<_> = page.iter().filter(|item| self.is_news(extent, row, item)).collect();
             self.listed.add(key, &page, &group, Some(&now)).await?;
             changed.extend(self.anthologies.due(&page, true)?);
             page.iter().try_for_each(|item| self.recoveries.take_followed_copy(&item.id, &group))?;
@@ -361,6 +356,14 @@ impl ListingJob {
             return Ok(());
         }
         self.publish_last(&group, parts).await
+    }
+
+    /// Whether a listing publishes a video. One that a user has started repeats those that failed elsewhere, so that the other members
+    /// retry them: this node may have no disk space.
+    fn is_news(&self, extent: Extent, row: &RequestRow, item: &Item) -> bool {
+        extent.publishes_known
+            || !is_listed(&self.deps.catalogue, &row.id, &item.id)
+            || (!row.by_itself && horahora_ledger::failures::has_video(&self.deps.store, &item.id))
     }
 
     /// Compares an ended listing with the site's count and the known videos. `changed` are the videos whose parts are due.
