@@ -260,8 +260,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (mut node, group) = founder(dir.path()).await;
         // The hours offline, and the responding nodes with the number of their further entries.
-        let cases: [(u64, &[(u8, u64)], bool); 8] = [
-            (12, &[], false),
+        let cases = [
+            (12, &[][..], false),
             (12, &[(1, 0)], false),
             (12, &[(1, 0), (1, 0)], false),
             (12, &[(1, 0), (2, 0)], true),
