@@ -180,8 +180,8 @@ pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Resul
     Ok(())
 }
 
-/// The latest measure against each target, and of equally late ones the stronger. What its writer decided as a member counts only
-/// if it is its last word and strengthens the measure, because a promotion must not show a video.
+/// The latest measure against each target, and of equally late ones the stronger. One from before a promotion counts only
+/// if it is its writer's last, and strengthens the measure, because a promotion must not show a video.
 fn latest(
     mut all: Vec<AdminMeasure>,
     is_before_promotion: impl Fn(&AdminMeasure) -> bool,

@@ -150,7 +150,7 @@ impl Approvals {
         for subject in &subjects {
             case.votes.extend(self.votes(batch, view, subject)?);
         }
-        self.drop_votes_on_later_tags(batch, &view.id, video, &mut case.votes)?;
+        super::later_tags::drop_votes_on_later_tags(self, batch, &view.id, video, &mut case.votes)?;
         if let Some(on_site) = video.id.recorded_under() {
             // An approval lifts the rejection of the site's ID, but nobody has watched this recording.
             let without_approval = |vote: Vote| match vote.ruling {

@@ -21,53 +21,51 @@ use crate::apply::publications;
 /// The signed time and the tags of each revision of one capture that has details from the site, the earliest first.
 type TagHistory = Vec<(Timestamp, Vec<String>)>;
 
-impl Approvals {
-    /// Removes the rejections of tags that the video got later. The votes before such a rejection go too, because an approval
-    /// that it has replaced must not count again.
-    pub(super) fn drop_votes_on_later_tags(
-        &self,
-        batch: &Batch,
-        group: &GroupId,
-        video: &VideoRow,
-        votes: &mut Vec<Vote>,
-    ) -> Result<(), StoreError> {
-        if !votes.iter().any(rejects_tag) {
-            return Ok(());
-        }
-        let histories = self.tag_histories(batch, group, video)?;
-        let mut dropped_until = BTreeMap::<Subject, Timestamp>::new();
-        for vote in votes.iter() {
-            if rejects_tag(vote) && !had_tag(&histories, &vote.subject, vote.at) {
-                let until = dropped_until.entry(vote.subject.clone()).or_default();
-                *until = vote.at.max(*until);
-            }
-        }
-        votes.retain(|vote| dropped_until.get(&vote.subject).is_none_or(|until| vote.at > *until));
-        Ok(())
+/// Removes the rejections of tags that the video got later. The votes before such a rejection go too, because an approval
+/// that it has replaced must not count again.
+pub(super) fn drop_votes_on_later_tags(
+    approvals: &Approvals,
+    batch: &Batch,
+    group: &GroupId,
+    video: &VideoRow,
+    votes: &mut Vec<Vote>,
+) -> Result<(), StoreError> {
+    if !votes.iter().any(rejects_tag) {
+        return Ok(());
     }
+    let histories = tag_histories(approvals, batch, group, video)?;
+    let mut dropped_until = BTreeMap::<Subject, Timestamp>::new();
+    for vote in votes.iter() {
+        if rejects_tag(vote) && !had_tag(&histories, &vote.subject, vote.at) {
+            let until = dropped_until.entry(vote.subject.clone()).or_default();
+            *until = vote.at.max(*until);
+        }
+    }
+    votes.retain(|vote| dropped_until.get(&vote.subject).is_none_or(|until| vote.at > *until));
+    Ok(())
+}
 
-    /// Reads only the entries of this group, because its other readers lack the revisions in other groups.
-    fn tag_histories(
-        &self,
-        batch: &Batch,
-        group: &GroupId,
-        video: &VideoRow,
-    ) -> Result<Vec<TagHistory>, StoreError> {
-        let mut histories = Vec::new();
-        for (capture, row) in self.captures_in(batch, group, video)? {
-            let author = row.by.unwrap_or(self.groups.me());
-            let mut history = TagHistory::new();
-            for (manifest, at) in publications::revisions(&self.store, batch, (group, &author), &capture)? {
-                let found = self.store.get_after(batch, &SUMMARIES, &summary_key(&capture, &manifest))?;
-                let Some(summary) = found.map(|found| found.summary) else { continue };
-                if !summary.tags.is_empty() || summary.creator.is_some_and(|creator| creator.id.is_some()) {
-                    history.push((at, summary.tags));
-                }
+/// Reads only the entries of this group, because its other readers lack the revisions in other groups.
+fn tag_histories(
+    approvals: &Approvals,
+    batch: &Batch,
+    group: &GroupId,
+    video: &VideoRow,
+) -> Result<Vec<TagHistory>, StoreError> {
+    let mut histories = Vec::new();
+    for (capture, row) in approvals.captures_in(batch, group, video)? {
+        let author = row.by.unwrap_or(approvals.groups.me());
+        let mut history = TagHistory::new();
+        for (manifest, at) in publications::revisions(&approvals.store, batch, (group, &author), &capture)? {
+            let found = approvals.store.get_after(batch, &SUMMARIES, &summary_key(&capture, &manifest))?;
+            let Some(summary) = found.map(|found| found.summary) else { continue };
+            if !summary.tags.is_empty() || summary.creator.is_some_and(|creator| creator.id.is_some()) {
+                history.push((at, summary.tags));
             }
-            histories.push(history);
         }
-        Ok(histories)
+        histories.push(history);
     }
+    Ok(histories)
 }
 
 fn rejects_tag(vote: &Vote) -> bool {
