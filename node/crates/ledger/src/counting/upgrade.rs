@@ -30,8 +30,17 @@ use crate::{
 const DONE: Table<bool> = Table::named("counted_feeds");
 const DONE_KEY: &[u8] = b"upgraded";
 /// The kinds of entries that the last release has only stored, or of which it has kept too little.
-const NEW_KINDS: [&str; 8] =
-    ["ratings", "request-filter", "list-count", "failure", "verdict", "block", "curation", "tags"];
+const NEW_KINDS: [&str; 9] = [
+    "ratings",
+    "request-filter",
+    "list-count",
+    "list-position",
+    "failure",
+    "verdict",
+    "block",
+    "curation",
+    "tags",
+];
 /// Has a row under [`NEW_KINDS_PREFIX`] and each of these kinds once its entries were applied.
 const NEW_KINDS_PREFIX: &str = "applied/";
 /// Rows per database read.

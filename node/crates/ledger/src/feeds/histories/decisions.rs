@@ -103,10 +103,12 @@ async fn a_tag_that_the_site_adds_after_its_block_hides_no_video() {
     world.add_newcomer(&mut Rng::with_seed(0)).await;
     world.sync_all().await;
     for node in (0..MEMBERS).chain([NEWCOMER]) {
+        world.refresh(node).await;
         assert_eq!(rejected(node), [2, 3], "node {node}");
     }
 
     history.take(&world, Step::Write(OLD_MEMBER, block, Clock::Right)).await;
+    world.refresh(OLD_MEMBER).await;
     assert_eq!(rejected(OLD_MEMBER), [0, 1, 2, 3, 4], "a new block covers the present tags");
 }
 
