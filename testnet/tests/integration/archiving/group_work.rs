@@ -91,6 +91,8 @@ async fn a_retry_by_a_member_without_space_restarts_the_download_on_the_others()
     full.cli_json(&["group", "budget", "--set", "0"]).await.unwrap();
     fixture.set_error("fxt1", Some("geo"));
     let request = request_in_group(roomy, &format!("{}/fixtube/user/t_2", fixture.site())).await;
+    let path = format!("/api/v1/requests/{request}");
+    full.until("the request arrives", async || Ok(full.get_as_admin(&path).await.is_ok())).await.unwrap();
     until_numbers(full, &request, json!({ "archived": 1, "missing": 1, "waiting": 0 })).await;
     fixture.set_error("fxt1", None);
     output(full, &["downloads", "retry", &request]).await;

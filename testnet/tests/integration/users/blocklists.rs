@@ -183,18 +183,22 @@ async fn a_member_leaves_the_downloads_that_it_has_blocked_to_the_others() {
     let fixture = fixture().await.unwrap();
     let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     form_group(&nodes).await;
-    // Each node blocks one video, and requests it, so that it usually gets the first claim.
-    for (blocker, other, name) in [(&nodes[0], &nodes[1], "fx1"), (&nodes[1], &nodes[0], "fxt1")] {
-        let measure = json!({ "kind": "video", "id": format!("fixtube:{name}"), "action": "take-down", "reason": "A test" });
-        blocker.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
-        request_in_group(blocker, &format!("{}/fixtube/watch/{name}", fixture.site())).await;
-        let path = format!("/api/v1/videos/fixtube%3A{name}");
-        let plays = async || {
-            let Ok(video) = other.get_as_admin(&path).await else { return Ok(false) };
-            Ok(other.play_through(&video).await.is_ok_and(|played| played > 0))
-        };
-        other.until("the other member plays the video", plays).await.unwrap();
-    }
+    let [blocker, other] = &nodes;
+    let measure = json!({ "kind": "creator", "id": "fixtube/u1", "action": "take-down", "reason": "A test" });
+    blocker.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
+    other.cli_json(&["pause"]).await.unwrap();
+    request_in_group(blocker, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
+    let has_declined = async || {
+        Ok(blocker.get_as_admin("/api/v1/jobs").await?.to_string().contains("Another member has to download"))
+    };
+    blocker.until("the blocking node declines the download", has_declined).await.unwrap();
+
+    other.cli_json(&["resume"]).await.unwrap();
+    let plays = async || {
+        let Ok(video) = other.get_as_admin("/api/v1/videos/fixtube%3Afxt1").await else { return Ok(false) };
+        Ok(other.play_through(&video).await.is_ok_and(|played| played > 0))
+    };
+    other.until("the other member plays the video", plays).await.unwrap();
 }
 
 #[tokio::test]

@@ -260,6 +260,8 @@ async fn a_lost_video_stays_missing_although_the_household_has_a_file_of_it() {
     member.stop().await.unwrap();
     admin.cli_json(&["group", "remove", &author, "--force"]).await.unwrap();
     let is_lost = async || {
+        // Without this request, the loss is announced only after the node's next pass over all videos.
+        admin.get_as_admin("/api/v1/safety").await.unwrap();
         let list = admin.get(&format!("/api/v1/groups/{group}/wanted")).await.unwrap_or_default();
         list["items"][0]["cause"] == "lost"
     };
