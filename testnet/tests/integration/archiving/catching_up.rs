@@ -101,8 +101,8 @@ async fn a_listing_that_was_interrupted_beyond_the_deepest_page_of_its_site_reac
     fixture.set_error("LONG_100020", None);
     node.restart().await.unwrap();
     request_in_group(&node, &url).await;
-    // The site can skip only 99,900 videos.
-    until_listed(&node, &id, 120).await;
+    // The listing continues after 100,000 videos, by the date of the last one, which the site then returns again.
+    until_listed(&node, &id, 21).await;
 }
 
 #[tokio::test]
