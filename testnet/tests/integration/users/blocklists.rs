@@ -188,9 +188,7 @@ async fn a_member_leaves_the_downloads_that_it_has_blocked_to_the_others() {
     blocker.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
     other.cli_json(&["pause"]).await.unwrap();
     request_in_group(blocker, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
-    let has_declined = async || {
-        Ok(blocker.get_as_admin("/api/v1/jobs").await?.to_string().contains("Another member has to download"))
-    };
+    let has_declined = async || Ok(blocker.log().contains("Another member has to download"));
     blocker.until("the blocking node declines the download", has_declined).await.unwrap();
 
     other.cli_json(&["resume"]).await.unwrap();

@@ -11,8 +11,9 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
-    groups::{GROUP, form_group},
+    groups::{GROUP, form_group, request_in_group},
     imports::{import_folder, write_audio_folder},
+    sites::request_status,
     uploads::{UPLOADS, send_raw},
 };
 
@@ -256,6 +257,10 @@ async fn a_lost_video_stays_missing_although_the_household_has_a_file_of_it() {
     write_audio_folder(shared.path(), &[("sm9", "Kettle", &[])]).await;
     import_folder(&member, shared.path(), Some(GROUP)).await;
     until_video(&admin, "the group has the video", |video| video["manifest"].is_string()).await;
+    // The admin has no details of the file, so only a request shows that the video was public.
+    let request = request_in_group(&admin, "https://www.nicovideo.jp/watch/sm9").await;
+    let is_listed = async || Ok(request_status(&admin, &request).await["count"] == 1);
+    admin.until("the request names the video", is_listed).await.unwrap();
     let author = member.id().await.unwrap();
     member.stop().await.unwrap();
     admin.cli_json(&["group", "remove", &author, "--force"]).await.unwrap();

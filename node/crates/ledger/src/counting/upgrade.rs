@@ -188,6 +188,7 @@ fn apply(
         | Body::Block(_)
         | Body::Origin(_)
         | Body::ListCount(_)
+        | Body::ListPosition(_)
         | Body::Said(_)
         | Body::Removal(_)
         | Body::Views(_)

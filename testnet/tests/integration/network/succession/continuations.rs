@@ -26,7 +26,7 @@ async fn all_holders_store_the_news_of_a_former_members_video() {
     let (nodes, _dirs): (Vec<Node>, Vec<_>) = started.into_iter().unzip();
     form_group(&nodes).await;
     let (author, holders) = nodes.split_last().unwrap();
-    set_copies(&holders[0], 3).await;
+    set_copies(&holders[0], 2).await;
     for holder in holders {
         holder.cli_json(&["pause"]).await.unwrap();
     }
