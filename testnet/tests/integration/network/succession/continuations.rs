@@ -34,6 +34,8 @@ async fn all_holders_store_the_news_of_a_former_members_video() {
     author.settled(&request, &["done"]).await.unwrap();
     for holder in holders {
         holder.cli_json(&["resume"]).await.unwrap();
+    }
+    for holder in holders {
         until_copied(author, holder, VIDEO).await;
     }
     let before = holders[0].get_as_admin(VIDEO).await.unwrap();
