@@ -139,6 +139,13 @@ impl Archive {
         are_tags_open: bool,
     ) {
         let store = &catalogue.store;
+        // After concurrent requests for one source, the ID of its row differs between members.
+        for request in
+            subscriptions::of_group(catalogue, &world.group).unwrap().iter().flat_map(|one| &one.requests)
+        {
+            let position = crate::list_positions::of(store, &world.group, &request.id).unwrap();
+            self.add(format!("position of {}", request.id), position);
+        }
         let rows = store.readable(&REQUESTS).unwrap().into_iter().map(|(_, row)| row);
         for row in rows.filter(|row| row.group == Some(world.group) && row.stand != RequestStatus::Removed) {
             let requesters: BTreeSet<_> = row.by.iter().chain(&row.subscribers).collect();
@@ -146,8 +153,6 @@ impl Archive {
             let is_double = self.0.contains_key(&name);
             let count = crate::list_counts::of(store, &world.group, &row.id).unwrap();
             self.add(format!("count of {}", row.url), count);
-            let position = crate::list_positions::of(store, &world.group, &row.id).unwrap();
-            self.add(format!("position of {}", row.url), position);
             self.add(name, (row.stand, requests::options_of(&row), &row.filters, requesters, is_double));
             for (_, id) in requests::videos_of(store, &row.id, None, usize::MAX).unwrap() {
                 let video = catalogue.video(&id).unwrap();
