@@ -34,7 +34,7 @@ async fn known(node: &Node) -> anyhow::Result<Vec<Value>> {
     Ok(serde_json::from_value(page["items"].take())?)
 }
 
-/// The titles of the videos that a user gets in a list, as a page or as a file.
+/// The videos that a user gets in a list, as a page or as a file. Those of Niconico go by ID, because a check can change the title.
 async fn seen_by(node: &Node, user: &Browser<'_>) -> anyhow::Result<BTreeSet<String>> {
     let mut lists = user.get("/api/v1/videos?limit=100").await.text().await?;
     lists += &user.get("/api/v1/search?limit=100").await.text().await?;
@@ -46,7 +46,7 @@ async fn seen_by(node: &Node, user: &Browser<'_>) -> anyhow::Result<BTreeSet<Str
         for path in [format!("/watch/{id}"), format!("/media/{manifest}/original/0")] {
             gets |= !manifest.is_empty() && user.get(&path).await.status() == StatusCode::OK;
         }
-        titles.extend(gets.then(|| title.to_owned()));
+        titles.extend(gets.then(|| id.strip_prefix("niconico:").unwrap_or(title).to_owned()));
     }
     Ok(titles)
 }
