@@ -88,10 +88,9 @@ impl VideoLinks {
                 }
             }
             // Visitors do not learn which short links were added on this node.
-            if viewer.is_insider() {
-                // The code of a short link can look like an id, so its target comes first.
-                id = sites::of_text(&link_targets::resolved(&self.store, &standard)?).or(id);
-            }
+            let standard =
+                if viewer.is_insider() { link_targets::resolved(&self.store, &standard)? } else { standard };
+            id = sites::of_text(&standard).or(id);
             if id.is_none() {
                 id = self.id_from_ytdlp(original.as_ref().unwrap_or(&standard)).await;
             }
